@@ -187,7 +187,7 @@ func TestReviewRendersCharts(t *testing.T) {
 			script: "echo 'staff: 0.0.0.0/0' >> chart/values.yaml", args: prod, exit: exitUsage, want: []string{"route template"}},
 		{name: "common values", change: fileTexts{"chart/values-common.yaml": "allow: 192.0.2.0/23"}, exit: exitErrors, want: []string{"failed: dev, prod, test\n"}},
 		{name: "missing values", args: "--values none.yaml", exit: exitUsage, want: []string{"none.yaml: no such file"}},
-		{name: "template with output", script: "sed -i 's/rules: ../&timeouts: {request: 9s}, /' chart/templates/shop.yaml", args: prod, want: []string{"changed: HTTPRoute"}},
+		{name: "template with output", script: "sed -i 's/rules: ../&timeouts: {request: 9s}, /' chart/templates/shop.yaml", args: prod, want: []string{"timeouts.request: 0s (no limit) -> 9s"}},
 		{name: "template without output", script: "sed -i s/admin.example/a.example/ chart/templates/admin.yaml", args: prod, exit: exitUsage, want: []string{"no environment renders it"}},
 		{name: "route without a dependency", base: dependency, script: newChartHost, args: prod, exit: exitErrors, unwanted: []string{"not compared"}},
 		{name: "route next to a failing template", base: password, script: "sed -i s,/24,/23, chart/values.yaml", args: prod, exit: exitErrors, want: []string{"weakened: "}},

@@ -1,5 +1,5 @@
-// Package compare reports the differences between two compile results: the changed objects, routes and Envoy resources, and
-// the connections that Envoy would drain.
+// Package compare reports the differences between two compile results: the changed objects, settings, routes and Envoy
+// resources, and the connections that Envoy would drain.
 package compare
 
 import (
@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/routetable"
 	"github.com/chancery-gateway/chancery/runtime/trace"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
@@ -46,52 +48,55 @@ type Report struct {
 	Routes    []Change `json:"routes"`
 	Resources []Change `json:"resources"`
 	Drains    []Drain  `json:"drains"`
+	// Settings are the effective settings that change on routes and listeners. Only their JSON form is stable.
+	Settings []plan.Change `json:"settings"`
 
 	// old and now let Write group the routes by their source objects.
 	old, now routeTable
+	// keys has the key in those tables for each of Routes. Unlike a name, it has the values of headers.
+	keys []string
+	// settingsOf has the Settings of each new route.
+	settingsOf map[*ir.Route][]*plan.Change
 }
 
 // Results compares two results.
 func Results(a, b *translators.Result) *Report {
-	r := &Report{Objects: []Change{}, Routes: []Change{}, Resources: []Change{}, Drains: []Drain{}}
-	r.Objects = diff(objectHashes(a.Snapshot), objectHashes(b.Snapshot), nil)
-	r.old, r.now = routesByMatch(a.Program), routesByMatch(b.Program)
-	r.Routes = diff(r.old.contents, r.now.contents, describeChange)
-	r.Resources = diff(resourceVersions(a.Resources), resourceVersions(b.Resources), nil)
+	r := &Report{Settings: plan.Compare(a, b), old: routesByMatch(a.Program), now: routesByMatch(b.Program)}
+	r.settingsOf = plan.ByRoute(r.Settings)
+	r.Objects = diff(objectHashes(a.Snapshot), objectHashes(b.Snapshot))
+	r.Routes = diff(r.old.contents, r.now.contents)
+	for i := range r.Routes {
+		r.keys = append(r.keys, r.Routes[i].Name)
+		r.describe(&r.Routes[i])
+	}
+	r.Resources = diff(resourceVersions(a.Resources), resourceVersions(b.Resources))
 	r.Drains = drains(a.Program, b.Program)
 	return r
 }
 
 // Empty reports whether nothing differs.
 func (r *Report) Empty() bool {
-	return len(r.Objects)+len(r.Routes)+len(r.Resources)+len(r.Drains) == 0
+	return len(r.Objects)+len(r.Settings)+len(r.Routes)+len(r.Resources)+len(r.Drains) == 0
 }
 
-// diff compares two maps from name to content. annotate, if not nil, sets Before and After of each change.
-func diff[V comparable](a, b map[string]V, annotate func(c *Change, before, after V)) []Change {
+// diff compares two maps from name to content.
+func diff(a, b map[string]string) []Change {
 	out := []Change{}
-	add := func(c Change, before, after V) {
-		if annotate != nil {
-			annotate(&c, before, after)
-		}
-		out = append(out, c)
-	}
-	var none V
 	for name, before := range a {
 		after, ok := b[name]
 		switch {
 		case !ok:
-			add(Change{Change: Removed, Name: name}, before, none)
+			out = append(out, Change{Change: Removed, Name: name})
 		case after != before:
-			add(Change{Change: Changed, Name: name}, before, after)
+			out = append(out, Change{Change: Changed, Name: name})
 		}
 	}
-	for name, after := range b {
+	for name := range b {
 		if _, ok := a[name]; !ok {
-			add(Change{Change: Added, Name: name}, none, after)
+			out = append(out, Change{Change: Added, Name: name})
 		}
 	}
-	slices.SortFunc(out, func(x, y Change) int { return strings.Compare(x.Name, y.Name) })
+	slices.SortFunc(out, byName)
 	return out
 }
 
@@ -105,12 +110,11 @@ func objectHashes(s *snapshot.Snapshot) map[string]string {
 	return all
 }
 
-// routeContent is a route's behavior, both as a readable summary and in full as JSON.
-type routeContent struct{ summary, full string }
-
-// routeTable holds the routes of a program by Change.Name, and its virtual hosts by route configuration and domain.
+// routeTable holds the routes of a program by key, and its virtual hosts by route configuration and domain.
 type routeTable struct {
-	contents map[string]routeContent
+	program *ir.Program
+	// contents has each route as JSON.
+	contents map[string]string
 	places   map[string]routePlace
 	hosts    map[string]map[string]*ir.VirtualHost
 }
@@ -122,22 +126,28 @@ type routePlace struct {
 	route  *ir.Route
 }
 
-func (p routePlace) name() string {
+func (p routePlace) key() string {
 	return p.config + ": " + strings.Join(p.host.Domains, ",") + " " + matchKey(p.route)
+}
+
+// withoutValues hides the values that the route's match tests.
+func (p routePlace) withoutValues() routePlace {
+	p.route = &ir.Route{Match: plan.HideValues(p.route.Match)}
+	return p
 }
 
 // routesByMatch returns the routes keyed by route configuration, domains and match. If a match occurs more than once in a
 // virtual host, the later keys are numbered.
 func routesByMatch(p *ir.Program) routeTable {
-	all := routeTable{map[string]routeContent{}, map[string]routePlace{}, map[string]map[string]*ir.VirtualHost{}}
+	all := routeTable{p, map[string]string{}, map[string]routePlace{}, map[string]map[string]*ir.VirtualHost{}}
 	for _, rc := range p.RouteConfigs {
 		all.hosts[rc.Name] = byDomain(rc, nil)
 		for _, v := range rc.VirtualHosts {
 			for _, r := range v.Routes {
 				place := routePlace{rc.Name, v, r}
-				base := place.name()
+				base := place.key()
 				name := base
-				for n := 2; all.contents[name] != (routeContent{}); n++ {
+				for n := 2; all.contents[name] != ""; n++ {
 					name = fmt.Sprintf("%s (%d)", base, n)
 				}
 				all.contents[name], all.places[name] = contentOf(r), place
@@ -147,10 +157,10 @@ func routesByMatch(p *ir.Program) routeTable {
 	return all
 }
 
-func contentOf(r *ir.Route) routeContent {
+func contentOf(r *ir.Route) string {
 	c := *r
 	c.Name = ""
-	return routeContent{summarize(r), comparableJSON(&c)}
+	return comparableJSON(&c)
 }
 
 // summarize describes a route's action, with its share of the traffic if it has one.
@@ -162,47 +172,50 @@ func summarize(r *ir.Route) string {
 	return text
 }
 
-// describeChange sets Before and After for a route. If the summaries are equal, it adds the settings that differ.
-func describeChange(c *Change, before, after routeContent) {
-	c.Before, c.After = before.summary, after.summary
-	if c.Change != Changed || before.summary != after.summary {
-		return
+// action is summarize with the names of backends in place of those of clusters. It returns "" for a key that the table lacks.
+func (t routeTable) action(key string) string {
+	place, exists := t.places[key]
+	if !exists {
+		return ""
 	}
-	a, b := map[string]string{}, map[string]string{}
-	flatten(before.full, a)
-	flatten(after.full, b)
-	for _, d := range diff(a, b, func(d *Change, before, after string) { d.Before, d.After = before, after }) {
-		if d.Before != "" {
-			c.Before += ", " + d.Name + " " + d.Before
-		}
-		if d.After != "" {
-			c.After += ", " + d.Name + " " + d.After
+	route := *place.route
+	if route.Forward != nil {
+		route.Forward = &ir.Forward{Clusters: slices.Clone(route.Forward.Clusters)}
+		for i, backend := range route.Forward.Clusters {
+			if cluster := ir.Find(t.program.Clusters, backend.Cluster); cluster != nil {
+				route.Forward.Clusters[i].Cluster = routetable.BackendName(cluster)
+			}
 		}
 	}
+	if route.Redirect != nil { // The query of its path can have a token.
+		route.Redirect = new(*route.Redirect)
+		route.Redirect.Path, _, _ = strings.Cut(route.Redirect.Path, "?")
+	}
+	return summarize(&route)
 }
 
-// flatten adds each leaf of a JSON document to the map, keyed by its path.
-func flatten(text string, into map[string]string) {
-	var v any
-	if json.Unmarshal([]byte(text), &v) != nil {
+// describe sets Before and After for a route, and replaces its key with a name that has no credentials.
+func (r *Report) describe(c *Change) {
+	key := c.Name
+	c.Before = r.old.action(key)
+	c.After = r.now.action(key)
+	place := r.now.places[key]
+	if c.Change == Removed {
+		place = r.old.places[key]
+	}
+	number := strings.TrimPrefix(key, place.key())
+	c.Name = place.withoutValues().key() + number
+	if c.Change != Changed {
 		return
 	}
-	var walk func(path string, v any)
-	walk = func(path string, v any) {
-		switch v := v.(type) {
-		case map[string]any:
-			for k, e := range v {
-				walk(strings.TrimPrefix(path+"."+k, "."), e)
-			}
-		case []any:
-			for i, e := range v {
-				walk(fmt.Sprintf("%s[%d]", path, i), e)
-			}
-		default:
-			into[path] = fmt.Sprint(v)
+	for _, setting := range r.settingsOf[place.route] {
+		if setting.Before != "" {
+			c.Before += ", " + setting.Field + " " + setting.Before
+		}
+		if setting.After != "" {
+			c.After += ", " + setting.Field + " " + setting.After
 		}
 	}
-	walk("", v)
 }
 
 // comparableJSON returns an IR node as JSON without its origins.
@@ -227,7 +240,9 @@ func comparableJSON(node any) string {
 func stripOrigins(v any) any {
 	switch v := v.(type) {
 	case map[string]any:
-		delete(v, "origins")
+		if !isCORSOrigins(v["origins"]) {
+			delete(v, "origins")
+		}
 		for k, e := range v {
 			v[k] = stripOrigins(e)
 		}
@@ -237,6 +252,15 @@ func stripOrigins(v any) any {
 		}
 	}
 	return v
+}
+
+// isCORSOrigins tells the strings of a CORS policy from the references to objects, which have the same key.
+func isCORSOrigins(origins any) bool {
+	list, _ := origins.([]any)
+	return slices.ContainsFunc(list, func(origin any) bool {
+		_, isString := origin.(string)
+		return isString
+	})
 }
 
 func resourceVersions(set ir.ResourceSet) map[string]string {
@@ -314,8 +338,9 @@ func isSlot(c Change) bool { return strings.HasPrefix(c.Name, "TypedExtensionCon
 func (r *Report) Write(w io.Writer) error {
 	var b strings.Builder
 	writeNames(&b, "objects", r.Objects, 20)
+	writeSettings(&b, r.Settings)
 	r.writeRoutes(&b)
-	writeNames(&b, "Envoy resources", slices.DeleteFunc(slices.Clone(r.Resources), isSlot), 4)
+	writeCounts(&b, "Envoy resources", slices.DeleteFunc(slices.Clone(r.Resources), isSlot))
 	if len(r.Drains) > 0 {
 		b.WriteString("connections that would be drained\n")
 		for _, d := range r.Drains {

@@ -89,7 +89,7 @@ func TestTextOmitsSlots(t *testing.T) {
 	after.Resources = ir.ResourceSet{ir.TypeExtension: {{Name: "chancery.slot/1/jwt00", Version: "1"}}}
 	r := Results(before, after)
 	var b bytes.Buffer
-	if err := r.Write(&b); err != nil || b.String() != "Envoy resources\n  - Cluster c\nno connection would be drained\n" || len(r.Resources) != 2 {
+	if err := r.Write(&b); err != nil || b.String() != "Envoy resources\n  - 1 Cluster\nno connection would be drained\n" || len(r.Resources) != 2 {
 		t.Errorf("%v: the resources are %v, and the text is\n%s", err, r.Resources, &b)
 	}
 }
@@ -121,15 +121,33 @@ func TestRoutes(t *testing.T) {
 	}
 }
 
-func TestSettingsOfARoute(t *testing.T) {
-	after := program(func(p *ir.Program) {
-		f := p.RouteConfigs[0].VirtualHosts[0].Routes[0].Forward
-		f.TimeoutMillis, f.Priority = 5000, "high"
+// edited returns a result whose route belongs to a Mapping.
+func edited(edit func(*ir.Route)) *translators.Result {
+	return program(func(p *ir.Program) {
+		route := p.RouteConfigs[0].VirtualHosts[0].Routes[0]
+		route.Origins = []ir.Origin{{Kind: "Mapping", Name: "m"}}
+		edit(route)
 	})
-	got := Results(program(func(*ir.Program) {}), after).Routes
-	want := Change{Changed, "a: a prefix /", "forward to c, forward.timeoutMillis 0", "forward to c, forward.priority high, forward.timeoutMillis 5000"}
+}
+
+func TestSettingsOfARoute(t *testing.T) {
+	timeout := func(millis int64) *translators.Result {
+		return edited(func(r *ir.Route) { r.Forward.TimeoutMillis = millis })
+	}
+	got := Results(timeout(4000), timeout(5000)).Routes
+	want := Change{Changed, "a: a prefix /", "forward to c, timeouts.request 4s", "forward to c, timeouts.request 5s"}
 	if len(got) != 1 || got[0] != want {
 		t.Errorf("routes %+v, want %+v", got, want)
+	}
+}
+
+func TestCORSOriginIsAChange(t *testing.T) {
+	origin := func(url string) *translators.Result {
+		return edited(func(r *ir.Route) { r.CORS = &ir.CORS{Origins: []string{url}} })
+	}
+	got := Results(origin("https://a.test"), origin("https://b.test")).Routes
+	if len(got) != 1 || got[0].After != "forward to c, cors.allowOrigins https://b.test" {
+		t.Errorf("routes %+v", got)
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
+	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -31,6 +33,36 @@ func writeNames(b *strings.Builder, title string, changes []Change, most int) {
 	}
 }
 
+// writeCounts writes the number of resources of each type. Their names are generated, so they mean little to a reader.
+func writeCounts(b *strings.Builder, title string, resources []Change) {
+	counts := map[Change]int{}
+	for _, c := range resources {
+		kind, _, _ := strings.Cut(c.Name, " ")
+		counts[Change{Change: c.Change, Name: kind}]++
+	}
+	var counted []Change
+	for _, c := range slices.SortedFunc(maps.Keys(counts), byName) {
+		counted = append(counted, Change{Change: c.Change, Name: report.Count(counts[c], c.Name)})
+	}
+	writeNames(b, title, counted, len(counted))
+}
+
+func byName(a, b Change) int { return strings.Compare(a.Name, b.Name) }
+
+func writeSettings(b *strings.Builder, changes []plan.Change) {
+	paragraphs := plan.Paragraphs(changes)
+	for i, p := range paragraphs {
+		if i == 0 {
+			b.WriteString("settings\n")
+		}
+		if i == plan.MaxParagraphs {
+			fmt.Fprintf(b, "  %d more; --format json lists all\n", len(paragraphs)-i)
+			return
+		}
+		b.WriteString("  " + p.Text + "\n")
+	}
+}
+
 func (l *orderedSet) abbreviate(most int) string {
 	if len(l.all) <= most {
 		return strings.Join(l.all, ", ")
@@ -42,20 +74,26 @@ func (l *orderedSet) abbreviate(most int) string {
 type routeChange struct {
 	Change
 	routePlace
-	content routeContent
+	content string
 }
 
 // writeRoutes writes one entry for each source object, whatever the number of its listeners, hosts and matches.
 func (r *Report) writeRoutes(b *strings.Builder) {
 	var entries strings.Builder
 	byObject := map[string][]routeChange{}
-	for _, c := range r.Routes {
+	for i, c := range r.Routes {
 		side, other := r.now, r.old
 		if c.Change == Removed {
 			side, other = other, side
 		}
-		change := routeChange{c, side.places[c.Name], side.contents[c.Name]}
+		key := c.Name
+		if i < len(r.keys) { // A caller can build its own Report.
+			key = r.keys[i]
+		}
+		change := routeChange{c, side.places[key], side.contents[key]}
+		isAmongSettings := c.Before == c.After || r.settingsOf[change.route] != nil
 		switch {
+		case c.Change == Changed && isAmongSettings:
 		case change.route != nil && change.comesWithHost(other):
 		case change.route == nil || !slices.ContainsFunc(change.route.Origins, definesRoutes):
 			writeUnownedRoute(&entries, c)
@@ -87,7 +125,7 @@ func (c routeChange) comesWithHost(other routeTable) bool {
 		return true
 	}
 	wildcard := hostname.Lookup(other.hosts[c.config], domain)
-	return wildcard != nil && other.contents[routePlace{c.config, wildcard, c.route}.name()] == c.content
+	return wildcard != nil && other.contents[routePlace{c.config, wildcard, c.route}.key()] == c.content
 }
 
 // definesRoutes reports whether users think of an origin as a route. It can be of any kind that a Wasm module reads.
@@ -148,7 +186,7 @@ func parentsOf(changes []routeChange, kinds ...string) string {
 // withoutMoved omits the routes that are removed in one place and added, with the same hosts and content, in another.
 func withoutMoved(changes []routeChange) []routeChange {
 	key := func(c routeChange, kind string) [3]string {
-		return [3]string{kind, strings.Join(c.host.Domains, ","), c.content.full}
+		return [3]string{kind, strings.Join(c.host.Domains, ","), c.content}
 	}
 	seen := map[[3]string]bool{}
 	for _, c := range changes {
@@ -175,7 +213,7 @@ func describeMatches(changes []routeChange, kind string) (lines []string) {
 			byAction[action] = &requests{}
 		}
 		byAction[action].hosts.add(strings.Join(c.host.Domains, ", "))
-		byAction[action].matches.add(matchText(c.route))
+		byAction[action].matches.add(matchText(c.withoutValues().route))
 	}
 	for action, r := range byAction {
 		lines = append(lines, fmt.Sprintf("%s (%s): %s", r.hosts.abbreviate(maxNames), r.matches.abbreviate(maxNames), action))

@@ -59,11 +59,13 @@ func TourGuide(dir string) string {
   curl http://books.localhost:8080/store/checkout
   rm manifests/other-host.yaml
 
-4. Review a change that deletes a list of allowed addresses. The review fails:
+4. Review a change that deletes a list of allowed addresses, which fails, and a timeout that routes inherit:
 
   chancery check
   git init -q && git add . && git commit -qm 'Add the demo'
   rm manifests/local-only.yaml
+  chancery review --base HEAD
+  git checkout -q manifests && cp .try/gateway-timeout.yaml manifests/
   chancery review --base HEAD
 
 5. Add a kind with a Wasm module. The demo loads it within a few seconds:

@@ -3,6 +3,7 @@ package checkcmd
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/session"
 	"github.com/chancery-gateway/chancery/runtime/compare"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/assume"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gap"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/redact"
@@ -26,7 +28,8 @@ func diffCommand(sess *session.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "diff A B",
 		Short: "Compare two inputs and show which connections would drain",
-		Long: `Compiles both inputs and prints the differences by object, route and Envoy resource.
+		Long: `Compiles both inputs and prints the differences by object, setting, route and Envoy resource.
+Each changed setting has its old value, its new value and its source. Values that can be credentials are hidden.
 It also shows which listeners or filter chains Envoy would drain. Edits of routes, endpoints, clusters and certificates drain nothing.
 Like the chart, diff does not route to the diagnostics page, unless --publish-diagnostics or --cluster enables that.
 
@@ -71,17 +74,20 @@ The exit code is then 1 if access widens or may widen, 2 if the edit depends on 
 			if err != nil {
 				return err
 			}
+			gaps.HideMatchValues(added, resolved)
 			end := session.Ending{Summary: gaps.Summary, Format: format, Gaps: session.EmptyInput(old, now)}
 			if widening {
 				changes := gaps.Diff(allowNewRoutes)
 				r := gaps.Access(changes, added, format != "json" && !failOnWarning) // with the flag, each line is a reason for the exit code
+				gaps.HideTokens(r.Changes)
+				gaps.HideTokens(r.NewRoutes)
 				end.Gaps = append(end.Gaps, gaps.Touched...)
 				err = writeAccess(sess.Env, r, format, failOnWarning)
 				errs, changed := redact.Fields(sess.Err, [][]snapshot.Diagnostic{r.Diagnostics, resolved})
-				fmt.Fprint(errs, diagnosticChanges(changed[0], changed[1]))
+				fmt.Fprint(errs, reportformat.Wrap(diagnosticChanges(changed[0], changed[1])))
 				limitsResult := now.Summary.RoutesChecked == 0 || len(now.Summary.StandIns) > 0
 				if limitsResult && format != "json" {
-					fmt.Fprintln(sess.Err, now.Summary)
+					_ = writeWrapped(sess.Err, now.Summary.String()+"\n") // standard error
 				}
 			} else {
 				notes := diagnosticChanges(added, resolved) + leftOutNote(now.Diagnostics, added)
@@ -91,7 +97,9 @@ The exit code is then 1 if access widens or may widen, 2 if the edit depends on 
 				if now.Summary.RoutesSkipped > 0 {
 					notes += now.Summary.String() + "\n"
 				}
-				if err := writeDiff(sess.Env, compare.Results(old.Result, now.Result), gaps, now.Errors(), notes, format); err != nil {
+				differences := compare.Results(old.Result, now.Result)
+				plan.NameTeams(differences.Settings, now.Admitter.Tenant)
+				if err := writeDiff(sess.Env, differences, gaps, now.Errors(), notes, format); err != nil {
 					return cli.Failure("writing the response: %w", err)
 				}
 				err = cli.ExitStatus(now.Diagnostics, failOnWarning)
@@ -117,6 +125,16 @@ func compareSides(old, now *preview.Result, byAccess bool) (*preview.Comparison,
 	return preview.Compare(old, now), nil
 }
 
+func accessColor(r preview.AccessReport) reportformat.Color {
+	switch {
+	case r.Widens:
+		return reportformat.Red
+	case r.Incomplete:
+		return reportformat.Yellow
+	}
+	return reportformat.Green
+}
+
 func writeAccess(env *cli.Env, r preview.AccessReport, format string, failOnWarning bool) (err error) {
 	out, shown := redact.Fields(env.Out, r)
 	switch format {
@@ -125,7 +143,8 @@ func writeAccess(env *cli.Env, r preview.AccessReport, format string, failOnWarn
 	case "markdown":
 		_, err = fmt.Fprint(out, reportformat.WithoutCommands(shown.Markdown()))
 	default:
-		_, err = fmt.Fprint(out, reportformat.WithoutCommands(shown.Text()))
+		headline, details, _ := strings.Cut(reportformat.WithoutCommands(shown.Text()), "\n")
+		_, err = fmt.Fprintf(out, "%s\n%s", accessColor(r).Paint(headline, cli.WantsColor(env.Out)), reportformat.Wrap(details))
 	}
 	switch {
 	case err != nil:

@@ -2,13 +2,16 @@ package checkcmd
 
 import (
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/compare"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gap"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/redact"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -32,10 +35,41 @@ func writeDiff(env *cli.Env, r *compare.Report, gaps *preview.Comparison, errorC
 			Summary *report.Coverage `json:"summary"`
 		}{r, gaps.Summary})
 	default:
-		_, err = fmt.Fprintf(env.Out, "%s\n%s", headline, changes)
+		out, redacted := redact.Fields(env.Out, changes)
+		hasColor := cli.WantsColor(env.Out)
+		_, err = fmt.Fprintf(out, "%s\n%s", diffColor(r, errorCount).Paint(headline, hasColor), paintSigns(reportformat.Wrap(redacted), hasColor))
 	}
-	fmt.Fprint(env.Err, notes)
+	_ = writeWrapped(env.Err, notes) // standard error
 	return err
+}
+
+// writeWrapped redacts a text before it wraps it, because a line break can split a secret.
+func writeWrapped(w io.Writer, text string) error {
+	w, text = redact.Fields(w, text)
+	_, err := io.WriteString(w, reportformat.Wrap(text))
+	return err
+}
+
+func diffColor(r *compare.Report, errorCount int) reportformat.Color {
+	switch {
+	case errorCount > 0:
+		return reportformat.Red
+	case len(r.Drains)+plan.CountRejecting(r.Settings) > 0:
+		return reportformat.Yellow
+	}
+	return reportformat.Bold
+}
+
+var signColors = map[string]reportformat.Color{"+": reportformat.Green, "-": reportformat.Red, "~": reportformat.Yellow, "!": reportformat.Red}
+
+// paintSigns colors the sign with which a line starts.
+func paintSigns(text string, hasColor bool) string {
+	var b strings.Builder
+	for line := range strings.Lines(text) {
+		sign, _, _ := strings.Cut(strings.TrimLeft(line, " "), " ")
+		b.WriteString(strings.Replace(line, sign, signColors[sign].Paint(sign, hasColor), 1))
+	}
+	return plan.PaintRejections(b.String(), hasColor)
 }
 
 func diffSummary(r *compare.Report, touchesGap bool, errorCount int) string {
@@ -47,7 +81,7 @@ func diffSummary(r *compare.Report, touchesGap bool, errorCount int) string {
 		text = "There is no difference."
 	case len(r.Drains) > 0:
 		text = "Routing changes, and connections would drain."
-	case len(r.Routes)+len(r.Resources) == 0:
+	case len(r.Settings)+len(r.Routes)+len(r.Resources) == 0:
 		text = "Objects change, but Envoy's routes and resources do not."
 	}
 	if errorCount > 0 {

@@ -30,6 +30,7 @@ func reviewCommand(sess *session.Session) *cobra.Command {
 		Short: "Review a pull request for wider access and new errors",
 		Long: `Compares the working tree with the merge base of REF and HEAD. It reports access that widens, new errors and denials,
 failed route tests, edits of gateways and load balancers that it cannot compare, changed rules and changed routes.
+For each setting of a route that changes, it prints the old value, the new value and the source.
 
 PATH defaults to the working directory. Its clusters, overlays and charts are rendered, and each environment is compared.
 

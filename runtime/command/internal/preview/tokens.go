@@ -7,11 +7,12 @@ import (
 	"sync"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// This file keeps tokens out of a pull request's comment. A URL's query can have one, and so can any header that a route tests.
+// This file keeps tokens out of the reports of review and diff. A URL's query can have one, and so can any header that a route tests.
 
 const hiddenValue = "xxxxx"
 
@@ -55,6 +56,31 @@ func (c *Comparison) HideTokens(changes []access.Change) {
 	}
 }
 
+// HideMatchValues removes the values of headers and query parameters from diagnostics that quote a route's match.
+func (c *Comparison) HideMatchValues(lists ...[]snapshot.Diagnostic) {
+	conditions := sync.OnceValue(c.matchConditions)
+	for _, list := range lists {
+		for i, d := range list {
+			list[i].Message = snapshot.RedactURLs(conditions().Replace(d.Message))
+			list[i].Help = conditions().Replace(d.Help)
+		}
+	}
+}
+
+// matchConditions replaces the description of each condition of a match.
+func (c *Comparison) matchConditions() *strings.Replacer {
+	hidden := map[string]string{}
+	for route := range ir.AllRoutes(slices.Concat(c.old.Program.RouteConfigs, c.now.Program.RouteConfigs)) {
+		conditions := slices.Concat(route.Match.Headers, route.Match.Query)
+		for i, shown := range withoutValues(conditions) {
+			if shown != conditions[i] {
+				hidden[matchtext.Condition(conditions[i])] = matchtext.Condition(shown)
+			}
+		}
+	}
+	return replacerOf(hidden)
+}
+
 // headerRules replaces the description of each authorization's conditions on headers.
 func (c *Comparison) headerRules() *strings.Replacer {
 	describe := func(h ir.IdentityCondition) string {
@@ -68,6 +94,10 @@ func (c *Comparison) headerRules() *strings.Replacer {
 			}
 		}
 	}
+	return replacerOf(hidden)
+}
+
+func replacerOf(hidden map[string]string) *strings.Replacer {
 	var pairs []string
 	for _, text := range slices.Backward(slices.Sorted(maps.Keys(hidden))) { // "a|b" must precede "a".
 		pairs = append(pairs, text, hidden[text])

@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/compare"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/routetest"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/redact"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
@@ -22,9 +23,9 @@ import (
 var Formats = []string{"text", "markdown", "json", "github"}
 
 const (
-	// A comment has at most nine sections and a footer. These limits, in bytes, keep it below 60,000 characters, and keep a long
+	// A comment has at most ten sections and a footer. These limits, in bytes, keep it below 60,000 characters, and keep a long
 	// section from hiding the others.
-	maxSection, maxItem, maxFooterLine = 5000, 4000, 2000
+	maxSection, maxItem, maxFooterLine = 4500, 4000, 2000
 	// maxRoutes and maxWarnings limit the sections that do not decide the verdict.
 	maxRoutes, maxWarnings = 20, 5
 	// A report that does not pass leaves more room for its reasons.
@@ -46,26 +47,34 @@ func (r *Report) Write(w io.Writer, format string) error {
 	if format == "json" {
 		return reportformat.JSON(w, r.document())
 	}
+	hasColor := cli.WantsColor(w)
 	w, r = redact.Fields(w, r)
-	text := r.Markdown()
-	if format != "markdown" {
-		text = r.text(format == "github")
+	var text string
+	switch format {
+	case "markdown":
+		text = r.Markdown()
+	case "github":
+		text = r.text(true, false)
+	default:
+		text = plan.PaintRejections(reportformat.Wrap(reportformat.WithoutCommands(r.text(false, hasColor))), hasColor)
 	}
 	_, err := io.WriteString(w, reportformat.WithoutCommands(text))
 	return err
 }
 
+var verdictColors = map[string]reportformat.Color{"Passed": reportformat.Green, "Failed": reportformat.Red, "Incomplete": reportformat.Yellow}
+
 // text returns the report for a terminal. With annotate, each reason for the verdict is an annotation of GitHub Actions.
-func (r *Report) text(annotate bool) string {
+func (r *Report) text(annotate, hasColor bool) string {
 	severity := snapshot.Error
 	if r.ExitCode() == 0 {
 		severity = snapshot.Warning
 	}
 	var b strings.Builder
-	b.WriteString(r.headline() + "\n")
+	b.WriteString(verdictColors[r.verdict()].Paint(r.headline(), hasColor) + "\n")
 	sections := r.sections()
 	for _, s := range sections {
-		b.WriteString("\n" + s.title + "\n")
+		b.WriteString("\n" + reportformat.Bold.Paint(s.title, hasColor) + "\n")
 		shown := s.shown()
 		for _, it := range shown {
 			switch {
@@ -166,14 +175,15 @@ func (r *Report) allSections() []section {
 	}
 	rule := func(c compare.Change) item { return item{text: c.Change + ": " + c.Name} }
 	return []section{
-		{title: "Access that widens", items: r.widenings(), fails: true},
+		{title: "Access that widens", items: r.inEnvironments((*Report).widenings), fails: true},
 		{title: "New errors and denials", items: itemsOf(r.Errors, diagnosticItem), fails: true},
 		{title: "Failed route tests", items: itemsOf(r.TestFailures, test), fails: true},
 		{title: "Not compared", items: append(itemsOf(r.Gaps, gapItem), r.whyNoneChecked()...), fails: true},
 		{title: "Accepted gaps that the change touches", items: itemsOf(r.AcceptedGaps, accepted), limit: maxWarnings},
 		{title: "New paths", items: r.newPaths()},
 		{title: "Changed rules", items: itemsOf(r.Rules, rule)},
-		{title: "Changed routes", items: itemsOf(r.Routes, changedRoute), limit: routeLimit},
+		{title: "Changed settings", items: r.inEnvironments((*Report).changedSettings), limit: plan.MaxParagraphs},
+		{title: "Changed routes", items: r.inEnvironments((*Report).changedRoutes), limit: routeLimit},
 		{title: "New warnings", items: itemsOf(reportformat.WithoutFollowUps(r.Warnings, r.Errors), diagnosticItem), limit: warningLimit},
 	}
 }
@@ -185,15 +195,45 @@ func itemsOf[T any](list []T, describe func(T) item) (items []item) {
 	return items
 }
 
-// widenings describes each environment on its own, because a description joins the changes of one route.
-func (r *Report) widenings() (items []item) {
+// inEnvironments describes each environment on its own, because an item joins the changes of one route.
+func (r *Report) inEnvironments(describe func(*Report) []item) (items []item) {
 	if r.Environments == nil {
-		return itemsOf(access.Describe(r.Access.Changes, r.causes), r.widening)
+		return describe(r)
 	}
 	for _, e := range r.Environments {
 		if e.Report != nil {
-			items = union(items, e.Report.widenings())
+			items = union(items, describe(e.Report))
 		}
+	}
+	isUrgent := func(it item) bool { return it.isUrgent }
+	others := slices.DeleteFunc(slices.Clone(items), isUrgent)
+	return append(slices.DeleteFunc(items, func(it item) bool { return !isUrgent(it) }), others...)
+}
+
+func (r *Report) widenings() []item {
+	return itemsOf(access.Describe(r.Access.Changes, r.causes), r.widening)
+}
+
+func (r *Report) changedSettings() []item {
+	return itemsOf(plan.Paragraphs(r.Settings), func(p plan.Paragraph) item { return item{text: p.Text, isUrgent: p.MayReject} })
+}
+
+// changedRoutes leaves the details of a route to changedSettings.
+func (r *Report) changedRoutes() (items []item) {
+	hasSettings := map[snapshot.Ref]bool{}
+	for _, change := range r.Settings {
+		for _, route := range change.Routes {
+			hasSettings[route.Object] = true
+		}
+	}
+	for _, c := range r.Routes {
+		if c.Change == compare.Changed && hasSettings[cmp.Or(c.Source, c.Object)] {
+			if c.DeletedClass.Name == "" {
+				continue
+			}
+			c.Lost = nil
+		}
+		items = append(items, changedRoute(c))
 	}
 	return items
 }
@@ -246,6 +286,7 @@ type reportDocument struct {
 	BrokenCharts   []string                       `json:"brokenCharts,omitempty"`
 	Rules          []compare.Change               `json:"rules"`
 	Routes         []located[preview.RouteChange] `json:"routes"`
+	Settings       []located[plan.Change]         `json:"settings"`
 	RouteCounts    preview.RouteCounts            `json:"routeCounts"`
 	Warnings       findings                       `json:"warnings"`
 	Existing       Counts                         `json:"existing"`
@@ -287,6 +328,7 @@ func (r *Report) document() reportDocument {
 		AcceptedGaps: list(func(r *Report) []snapshot.Diagnostic { return r.AcceptedGaps }),
 		Warnings:     list(func(r *Report) []snapshot.Diagnostic { return r.Warnings }),
 		Routes:       locate(r, func(r *Report) []preview.RouteChange { return r.Routes }),
+		Settings:     locate(r, func(r *Report) []plan.Change { return r.Settings }),
 
 		Tests: r.Tests, Rules: notNull(r.Rules), Existing: r.Existing, RouteCounts: r.RouteCounts, BrokenCharts: r.BrokenCharts,
 		Defaults: notNull(r.Defaults), Modules: notNull(r.Modules), MissingModules: notNull(r.MissingModules), Summary: r.Summary,

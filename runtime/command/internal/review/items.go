@@ -29,6 +29,8 @@ type item struct {
 	// keys identify the cause. If an earlier item has one of them, it gains the line brief in place of this item.
 	keys  []string
 	brief string
+	// isUrgent moves the item to the start of its section.
+	isUrgent bool
 }
 
 // widening places a change at the edited object, or at the route if that object is removed.

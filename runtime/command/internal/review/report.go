@@ -10,6 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/compare"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/routetest"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -31,6 +32,7 @@ type Report struct {
 	// Tests is nil without --tests.
 	Tests       *routetest.Summary
 	Rules       []compare.Change
+	Settings    []plan.Change
 	Routes      []preview.RouteChange
 	RouteCounts preview.RouteCounts
 	Existing    Counts
@@ -145,6 +147,13 @@ func (r *Report) headline() string {
 	if len(reasons)+counts.Compared+counts.Partly == 0 {
 		line += ". " + r.whyNoneCompared()
 	}
+	switch rejecting := plan.CountRejecting(r.Settings); {
+	case rejecting == 0:
+	case rejecting == len(r.Settings):
+		line += ". " + report.Count(rejecting, "changed setting") + " can reject requests"
+	default:
+		line += fmt.Sprintf(". %d of %d changed settings can reject requests", rejecting, len(r.Settings))
+	}
 	return line + "."
 }
 
@@ -194,6 +203,12 @@ func (r *Report) nextStep() string {
 	return "\nNext step: " + step + "\n"
 }
 
+const (
+	discoverFlag = "--discover"
+	// usualDefaults are those of a review that assumes only the chart's installation.
+	usualDefaults = "--gateway-service-template=chancery " + discoverFlag
+)
+
 // footer returns lines with the environments, the input that the change does not affect, and the defaults. Each can be missing.
 func (r *Report) footer() (lines []string) {
 	lines = r.environmentLines()
@@ -222,7 +237,10 @@ func (r *Report) footer() (lines []string) {
 	for _, name := range r.MissingModules {
 		defaults += "; the Wasm module " + name + " is missing (unpack the whole archive outside the repository, or run make modules)"
 	}
-	if defaults != "" {
+	// The flags let a reader repeat a problem with check or explain.
+	hasProblem := len(r.failures())+len(r.Warnings)+len(lines) > 0
+	isOfUse := hasProblem || defaults != usualDefaults
+	if defaults != "" && isOfUse {
 		lines = append(lines, "Defaults: "+strings.TrimPrefix(defaults, "; "))
 	}
 	return lines

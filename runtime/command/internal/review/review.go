@@ -104,7 +104,7 @@ func Run(c *cobra.Command, sess *session.Session, o Options) (*Report, error) {
 	for _, e := range r.environments {
 		r.report.addEnvironment(e)
 	}
-	r.report.Defaults = append(r.report.Defaults, "--discover")
+	r.report.Defaults = append(r.report.Defaults, discoverFlag)
 	return &r.report, nil
 }
 
@@ -206,6 +206,7 @@ func (r *reviewer) compare(old, now *preview.Result) error {
 	r.report.Access = c.Access(c.Diff(true), nil, true).Report
 	r.report.Access.Unchecked = nil // the report has its own section for gaps
 	r.report.Routes, r.report.RouteCounts, r.report.Summary = c.ChangedRoutes(), c.RouteCounts(), c.Summary
+	r.report.Settings = c.ChangedSettings()
 	r.report.OtherClusters = now.OtherClusters()
 	for _, g := range c.Touched {
 		r.addGap(g)
@@ -222,6 +223,7 @@ func (r *reviewer) compare(old, now *preview.Result) error {
 	r.dropRepetitions(c, now.Input.Unrendered)
 	c.HideTokens(r.report.Access.Changes)
 	c.HideTokens(r.report.Access.NewRoutes)
+	c.HideMatchValues(r.report.Errors, r.report.Warnings)
 	return nil
 }
 

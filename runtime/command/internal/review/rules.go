@@ -117,8 +117,12 @@ func (r *reviewer) checkChangedRules(ctx context.Context, old, now *preview.Resu
 	if err != nil {
 		return err
 	}
-	r.addWidenings(c.Diff(true).Changes)
-	r.addRuleErrors(c, r.newDiagnostics(old, changed))
+	widenings, added := c.Diff(true).Changes, r.newDiagnostics(old, changed)
+	c.HideTokens(widenings)
+	c.HideMatchValues(added)
+	r.addWidenings(widenings)
+	r.addRuleErrors(c, added)
+	r.report.Settings = c.ChangedSettings() // After the merge, the changed rules set the mutations and ceilings.
 	return nil
 }
 

@@ -109,6 +109,9 @@ func (r *reviewer) relocateReport() {
 	for i, change := range out.Access.Changes {
 		out.Access.Changes[i].Message = r.replaceTrees(change.Message, "")
 	}
+	for i, change := range out.Settings {
+		out.Settings[i].Source.Position = r.shownPath(change.Source.Position)
+	}
 	for i := range out.Summary.Gaps {
 		g := &out.Summary.Gaps[i]
 		g.Position, g.Reason, g.Help = r.shownPath(g.Position), snapshot.RedactURLs(r.replaceTrees(g.Reason, "")), r.replaceTrees(g.Help, "")

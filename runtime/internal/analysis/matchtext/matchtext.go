@@ -17,10 +17,10 @@ func Describe(m *ir.Match) string {
 			method = h.Value + " "
 			continue
 		}
-		parts = append(parts, "header "+value(h))
+		parts = append(parts, "header "+Condition(h))
 	}
 	for _, q := range m.Query {
-		parts = append(parts, "query "+value(q))
+		parts = append(parts, "query "+Condition(q))
 	}
 	if m.Fraction != nil {
 		parts = append(parts, fmt.Sprintf("%d of %d requests", m.Fraction.Numerator, m.Fraction.Denominator))
@@ -40,7 +40,8 @@ func ForReading(m ir.Match) string {
 	return Describe(&m)
 }
 
-func value(v ir.ValueMatch) string {
+// Condition returns text such as `x-user = "a"`.
+func Condition(v ir.ValueMatch) string {
 	not := ""
 	if v.Invert {
 		not = "not "

@@ -1,7 +1,10 @@
 package plan
 
 import (
+	"bytes"
+	"cmp"
 	"slices"
+	"strconv"
 
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
@@ -36,7 +39,7 @@ func (d *Describer) backendTLSPolicy(c *ir.Cluster) snapshot.Ref {
 }
 
 // policySource returns the RoutePolicy behind a setting that has no record in ir.Sources.
-func (d *Describer) policySource(r *ir.Route, field string) (source Source, exists bool) {
+func (d *Describer) policySource(r *ir.Route, field, value string) (source Source, exists bool) {
 	isClosed := r.Direct != nil && r.Direct.Reason == ir.ReasonInvalidPolicy
 	switch {
 	case isClosed && isBelow(field, "response") && len(r.Policies) > 0:
@@ -45,14 +48,24 @@ func (d *Describer) policySource(r *ir.Route, field string) (source Source, exis
 		record, isRecorded := r.Sources.Of("response")
 		return Source{Object: record.Object, Field: refined(d.document(record.Object), record.At, "response.contentType")}, isRecorded
 	case isBelow(field, "globalRateLimit"):
-		const path = "spec.globalRateLimit"
-		for _, policy := range r.Policies {
-			if _, hasLimit := find(d.document(policy), path); hasLimit {
-				return Source{Object: policy, Field: path}, true
-			}
-		}
+		return d.rateLimitSource(r, value)
 	}
 	return Source{}, false
+}
+
+// rateLimitSource prefers the policy that has the value, because a route joins the descriptors of all its policies.
+func (d *Describer) rateLimitSource(r *ir.Route, value string) (source Source, exists bool) {
+	const path = "spec.globalRateLimit"
+	for _, policy := range r.Policies {
+		if _, hasLimit := find(d.document(policy), path); !hasLimit {
+			continue
+		}
+		if bytes.Contains(d.object(policy).Raw, []byte(strconv.Quote(value))) {
+			return Source{Object: policy, Field: path}, true
+		}
+		source = cmp.Or(source, Source{Object: policy, Field: path})
+	}
+	return source, source != Source{}
 }
 
 // mergedBy names the merge policy that may have taken a setting of the route's object from another object, or returns "".

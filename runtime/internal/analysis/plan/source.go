@@ -253,7 +253,7 @@ func (d *Describer) routeSource(s Setting) Source {
 	if path, exists := d.ownField(o.route, o.field); exists {
 		return Source{Object: own, Field: path, By: d.mergedBy(own, o.field)}
 	}
-	if source, exists := d.policySource(o.route, o.field); exists {
+	if source, exists := d.policySource(o.route, o.field, s.Value); exists {
 		return source
 	}
 	if isUsual(o.field, s.Value) {

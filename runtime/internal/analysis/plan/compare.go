@@ -1,0 +1,210 @@
+package plan
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// Change is a setting that changes in the same way, and for the same cause, on one or more objects.
+type Change struct {
+	Field string `json:"field"`
+	// Before and After are "" for a field that is unset. They can be equal if Hidden is set.
+	Before string `json:"before,omitempty"`
+	After  string `json:"after,omitempty"`
+	// Added and Removed are the items that a list gains and loses.
+	Added   []string `json:"added,omitempty"`
+	Removed []string `json:"removed,omitempty"`
+	// Hidden means that the values lack a part that can be a credential.
+	Hidden bool `json:"hidden,omitempty"`
+	// MayReject is set if the change can reject a request that was served before.
+	MayReject bool `json:"mayReject"`
+	// Source is the cause of the new value. It is that of the old value if IsOldSource is set, because no object sets the new one.
+	Source      Source `json:"source,omitzero"`
+	IsOldSource bool   `json:"isOldSource,omitempty"`
+	// A change has either Routes or Listeners. Both are sorted.
+	Routes    []Subject `json:"routes,omitempty"`
+	Listeners []Subject `json:"listeners,omitempty"`
+	// Teams are the owners of Routes; see NameTeams.
+	Teams []string `json:"teams,omitempty"`
+
+	// compiled has the routes of the new program that have the change.
+	compiled []*ir.Route
+}
+
+// Subject is an object whose settings change, with the hosts and matches that are affected.
+type Subject struct {
+	Object  snapshot.Ref `json:"object"`
+	Hosts   []string     `json:"hosts,omitempty"`
+	Matches []string     `json:"matches,omitempty"`
+}
+
+// Compare returns the changes of the routes and listeners that both results have. The changes that can reject a request come first,
+// and then those with the most objects.
+func Compare(old, now *translators.Result) []Change {
+	c := newComparer(old, now)
+	c.compareRoutes()
+	c.compareListeners()
+	changes := make([]Change, 0, len(c.groups))
+	for _, g := range c.groups {
+		changes = append(changes, g.finish())
+	}
+	slices.SortStableFunc(changes, byImportance)
+	NameTeams(changes, func(string) string { return "" })
+	return changes
+}
+
+// NameTeams sets the teams of each change. tenant returns the Tenant of a namespace, or "". A namespace without one is its own team.
+func NameTeams(changes []Change, tenant func(namespace string) string) {
+	for i := range changes {
+		teams := textSet{}
+		for _, route := range changes[i].Routes {
+			teams.add(cmp.Or(tenant(route.Object.Namespace), route.Object.Namespace))
+		}
+		changes[i].Teams = teams.sorted()
+	}
+}
+
+// CountRejecting returns the number of changes that can reject a request.
+func CountRejecting(changes []Change) (count int) {
+	for _, c := range changes {
+		if c.MayReject {
+			count++
+		}
+	}
+	return count
+}
+
+// ByRoute returns the changes of each route of the new program.
+func ByRoute(changes []Change) map[*ir.Route][]*Change {
+	all := map[*ir.Route][]*Change{}
+	for i := range changes {
+		for _, route := range changes[i].compiled {
+			all[route] = append(all[route], &changes[i])
+		}
+	}
+	return all
+}
+
+func (c *Change) subjects() []Subject {
+	if c.Listeners != nil {
+		return c.Listeners
+	}
+	return c.Routes
+}
+
+func byImportance(a, b Change) int {
+	if a.MayReject != b.MayReject {
+		if a.MayReject {
+			return -1
+		}
+		return 1
+	}
+	return cmp.Or(len(b.subjects())-len(a.subjects()), a.subjects()[0].Object.Compare(b.subjects()[0].Object))
+}
+
+// textSet is a set of strings that never has the empty one.
+type textSet map[string]bool
+
+func (s textSet) add(texts ...string) {
+	for _, text := range texts {
+		if text != "" {
+			s[text] = true
+		}
+	}
+}
+
+func (s textSet) sorted() []string { return slices.Sorted(maps.Keys(s)) }
+
+// changeKey is equal for the changes of one group. It has the hidden parts of both values, so it must not be printed.
+type changeKey struct {
+	field                      string
+	before, after              [2]string
+	source                     Source
+	mayReject, isAboutListener bool
+}
+
+// changeGroup collects the objects of a Change.
+type changeGroup struct {
+	change          Change
+	isAboutListener bool
+	hosts, matches  map[snapshot.Ref]textSet
+	compiled        map[*ir.Route]bool
+}
+
+// groupOf returns the group of a difference, which it creates if necessary.
+func (c *comparer) groupOf(d difference, source Source, isAboutListener bool) *changeGroup {
+	source.Asked = "" // Routes that ask for different values still have one ceiling.
+	key := changeKey{field: d.field(), source: source, mayReject: d.mayReject, isAboutListener: isAboutListener}
+	change := Change{Field: key.field, Source: source, MayReject: d.mayReject}
+	if d.old != nil {
+		key.before = [2]string{d.old.Value, d.old.original}
+		change.Before = d.old.Value
+		change.Hidden = d.old.Hidden
+	}
+	if d.now != nil {
+		key.after = [2]string{d.now.Value, d.now.original}
+		change.After = d.now.Value
+		change.Hidden = change.Hidden || d.now.Hidden
+	}
+	if c.groupsByKey[key] == nil {
+		if !change.Hidden {
+			change.Added, change.Removed = d.added(), d.removed()
+		}
+		g := &changeGroup{change: change, isAboutListener: isAboutListener, compiled: map[*ir.Route]bool{},
+			hosts: map[snapshot.Ref]textSet{}, matches: map[snapshot.Ref]textSet{}}
+		c.groupsByKey[key] = g
+		c.groups = append(c.groups, g)
+	}
+	return c.groupsByKey[key]
+}
+
+// groupsOf returns the groups of the differences between two descriptions.
+func (c *comparer) groupsOf(differences []difference, isAboutListener bool) (groups []*changeGroup) {
+	for _, d := range differences {
+		source, isOld := d.source()
+		g := c.groupOf(d, source, isAboutListener)
+		g.change.IsOldSource = isOld
+		groups = append(groups, g)
+	}
+	return groups
+}
+
+func (g *changeGroup) add(object snapshot.Ref, match string, hosts ...string) {
+	if g.hosts[object] == nil {
+		g.hosts[object] = textSet{}
+		g.matches[object] = textSet{}
+	}
+	g.hosts[object].add(hosts...)
+	g.matches[object].add(match)
+}
+
+func (g *changeGroup) finish() Change {
+	var subjects []Subject
+	for object, hosts := range g.hosts {
+		subjects = append(subjects, Subject{Object: object, Hosts: hosts.sorted(), Matches: g.matches[object].sorted()})
+	}
+	slices.SortFunc(subjects, func(a, b Subject) int { return a.Object.Compare(b.Object) })
+	change := g.change
+	change.compiled = slices.Collect(maps.Keys(g.compiled))
+	if g.isAboutListener {
+		change.Listeners = subjects
+	} else {
+		change.Routes = subjects
+	}
+	return change
+}
+
+// listSetting returns nil for an empty list.
+func listSetting(field string, items textSet) *Setting {
+	if len(items) == 0 {
+		return nil
+	}
+	sorted := items.sorted()
+	return &Setting{Field: field, Value: strings.Join(sorted, ", "), Items: sorted}
+}

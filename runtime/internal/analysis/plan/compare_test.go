@@ -1,0 +1,166 @@
+package plan
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
+)
+
+// planOf returns the paragraphs for an edit, without positions and indentation.
+func planOf(t *testing.T, old, now string) (lines []string) {
+	t.Helper()
+	changes := Compare(compileSample(t, old), compileSample(t, now))
+	if text, err := json.Marshal(changes); err != nil || strings.Contains(string(text), marker) {
+		t.Errorf("the JSON has a credential (error: %v): %s", err, text)
+	}
+	for i := range changes {
+		changes[i].Source.Position = ""
+	}
+	for _, p := range Paragraphs(changes) {
+		lines = append(lines, strings.Split(p.Text, "\n    ")...)
+	}
+	return lines
+}
+
+func TestCompareExplainsAnEdit(t *testing.T) {
+	t.Parallel()
+	own := func(spec string) string { return sampleRoute("") + samplePolicy("HTTPRoute", "r", spec) }
+	paths := func(paths ...string) string {
+		return sampleRoute("matches: [{path: {value: " + strings.Join(paths, "}}, {path: {value: ") + "}}]")
+	}
+	header := func(value string) string {
+		return sampleRoute("matches: [{headers: [{name: x-key, value: " + marker + value + "}]}]")
+	}
+	hosts := func(hosts string) string { return strings.Replace(sampleRoute(""), "[a.test]", hosts, 1) }
+	stream := func(service string) string {
+		return objecttest.Manifest("TCPMapping", "default/r", "port: 9001, service: '"+service+":80'")
+	}
+	limited := func(header string) string {
+		limit := func(header string) string {
+			return "globalRateLimit: {descriptors: [{entries: [{key: k, header: " + header + "}]}]}"
+		}
+		return own(limit(header)) + samplePolicy("Gateway", "g", limit("x-all")) + "---\n{apiVersion: v1, kind: ConfigMap, " +
+			"metadata: {name: chancery-defaults, namespace: default}, data: {defaults.yaml: 'rateLimitServer: {url: \"http://limits.test\"}'}}\n"
+	}
+	const (
+		route    = "HTTPRoute/default/r"
+		atRoot   = route + " (a.test, prefix /)"
+		byPolicy = "from RoutePolicy/default/on-r spec."
+		rejects  = "; can reject requests"
+	)
+	for name, c := range map[string]struct {
+		old, now string
+		want     []string
+	}{
+		"new allow list":     {sampleRoute(""), own("ipAllow: [10.0.0.0/8]"), []string{atRoot, "ipAllow: (unset) -> 10.0.0.0/8, " + byPolicy + "ipAllow" + rejects}},
+		"removed allow list": {own("ipAllow: [10.0.0.0/8]"), sampleRoute(""), []string{atRoot, "ipAllow: 10.0.0.0/8 -> (unset), was " + byPolicy + "ipAllow"}},
+		"shorter allow list": {own("ipAllow: [10.0.0.0/8, 192.0.2.0/24]"), own("ipAllow: [10.0.0.0/8]"), []string{atRoot, "ipAllow: removes 192.0.2.0/24, " + byPolicy + "ipAllow" + rejects}},
+		"wider range":        {own("ipAllow: [10.1.0.0/16]"), own("ipAllow: [10.0.0.0/8]"), []string{atRoot, "ipAllow: removes 10.1.0.0/16; adds 10.0.0.0/8, " + byPolicy + "ipAllow"}},
+		"longer deny list":   {own("ipDeny: [10.0.0.0/8]"), own("ipDeny: [10.0.0.0/8, 192.0.2.0/24]"), []string{atRoot, "ipDeny: adds 192.0.2.0/24, " + byPolicy + "ipDeny" + rejects}},
+		"reordered list":     {own("ipDeny: [10.0.0.0/8, 192.0.2.0/24]"), own("ipDeny: [192.0.2.0/24, 10.0.0.0/8]"), nil},
+		"guard that moves":   {own("ipAllow: [10.0.0.0/8]"), sampleRoute("") + samplePolicy("Gateway", "g", "ipAllow: [10.0.0.0/8]"), nil},
+		"rejecting change first": {own("timeouts: {request: 5s, idle: 9s}"), own("timeouts: {request: 6s, idle: 8s}"), []string{
+			atRoot, "timeouts.idle: 9s -> 8s, " + byPolicy + "timeouts.idle" + rejects, atRoot, "timeouts.request: 5s -> 6s, " + byPolicy + "timeouts.request"}},
+		"narrower path": {paths("/"), paths("/a"), []string{route + " (a.test, path /a)", "matches.path: Prefix / -> PathPrefix /a, from " + route + " spec.rules[0].matches[0].path" + rejects}},
+		"wider path":    {paths("/a"), paths("/"), []string{atRoot, "matches.path: PathPrefix /a -> Prefix /, from " + route + " spec.rules[0].matches[0].path"}},
+		"lost match":    {paths("/a", "/b"), paths("/a"), []string{route, "matches: removes path /b, from " + route + rejects}},
+		"covered match": {paths("/a", "/a/b"), paths("/a"), []string{route, "matches: removes path /a/b, from " + route}},
+		"new match":     {paths("/a"), paths("/a", "/b"), []string{route, "matches: adds path /b, from " + route}},
+		"hidden match": {header("1"), header("2"), []string{route + ` (a.test, prefix /, header x-key = "(hidden)")`,
+			"matches.headers.x-key: the hidden value changes, from " + route + " spec.rules[0].matches[0].headers" + rejects}},
+		"lost host":                   {hosts("[a.test, b.test]"), hosts("[a.test]"), []string{route, "hostnames: removes b.test, from " + route + rejects}},
+		"wildcard host":               {hosts("[a.test]"), hosts("['*.test']"), []string{route, "hostnames: removes a.test; adds *.test, from " + route}},
+		"host beside a route for all": {hosts("[]"), hosts("[]") + strings.Replace(paths("/a"), "name: r", "name: other", 1), nil},
+		"new name and timeout": {sampleRoute("timeouts: {request: 5s}"), strings.Replace(sampleRoute("timeouts: {request: 6s}"), "name: r", "name: s", 1),
+			[]string{"HTTPRoute/default/s (a.test, prefix /)", "timeouts.request: 5s -> 6s, from HTTPRoute/default/s spec.rules[0].timeouts.request"}},
+		"one of two rate limits": {limited("x-a"), limited("x-b"), []string{atRoot,
+			"globalRateLimit.descriptors[1].entries.header: x-a -> x-b, " + byPolicy + "globalRateLimit" + rejects}},
+		"TCP backend": {stream("web"), stream("canary"), []string{"TCPMapping/default/r", "backendRefs: removes web:80; adds canary:80, from TCPMapping/default/r spec.service"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if got := planOf(t, c.old, c.now); !slices.Equal(got, c.want) {
+				t.Errorf("got:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(c.want, "\n"))
+			}
+		})
+	}
+}
+
+// manyRoutes returns routes r0, r1 and so on, of which the first has its own timeout.
+func manyRoutes(count int, ownTimeout string) (manifests string) {
+	for i := range count {
+		rule := "backendRefs: [{name: web, port: 80}]"
+		if i == 0 {
+			rule += ", timeouts: {request: " + ownTimeout + "}"
+		}
+		manifests += objecttest.Manifest("HTTPRoute", fmt.Sprint("default/r", i), fmt.Sprintf("parentRefs: [{name: g}], hostnames: [h%d.test], rules: [{%s}]", i, rule))
+	}
+	return manifests
+}
+
+func TestEqualChangesFormOneGroupAndTheLargestIsFirst(t *testing.T) {
+	t.Parallel()
+	inherited := func(timeout string) string { return samplePolicy("Gateway", "g", "timeouts: {request: "+timeout+"}") }
+	got := planOf(t, manyRoutes(6, "9s")+inherited("30s"), manyRoutes(6, "8s")+inherited("10s"))
+	want := []string{
+		"5 routes of team default: HTTPRoute/default/r1, HTTPRoute/default/r2, HTTPRoute/default/r3 and 2 more",
+		"timeouts.request: 30s -> 10s, from RoutePolicy/default/on-g spec.timeouts.request; can reject requests",
+		"HTTPRoute/default/r0 (h0.test, prefix /)",
+		"timeouts.request: 9s -> 8s, from HTTPRoute/default/r0 spec.rules[0].timeouts.request; can reject requests",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got:\n%s", strings.Join(got, "\n"))
+	}
+}
+
+func TestTeamsAreTenantsOrNamespaces(t *testing.T) {
+	t.Parallel()
+	changes := []Change{{Routes: make([]Subject, 3)}}
+	for i, namespace := range []string{"shop", "shop-dev", "tools"} {
+		changes[0].Routes[i].Object.Namespace = namespace
+	}
+	NameTeams(changes, func(namespace string) string {
+		return map[string]string{"shop": "sales", "shop-dev": "sales"}[namespace]
+	})
+	if got := changes[0].Teams; !slices.Equal(got, []string{"sales", "tools"}) {
+		t.Errorf("the teams are %v", got)
+	}
+}
+
+func TestOnlyRoutesThatDifferAreDescribed(t *testing.T) {
+	t.Parallel()
+	guarded := func(timeout string) (manifests string) {
+		for i := range 20 {
+			manifests += samplePolicy("HTTPRoute", fmt.Sprint("r", i), fmt.Sprintf("ipAllow: [10.%d.0.0/16]", i))
+		}
+		return manifests + manyRoutes(20, timeout)
+	}
+	c := newComparer(compileSample(t, guarded("9s")), compileSample(t, guarded("8s")))
+	c.compareRoutes()
+	if len(c.groups) != 1 || len(c.old.features) != 1 || len(c.now.features) != 1 {
+		t.Errorf("%d changes needed the guards of %d and %d routes", len(c.groups), len(c.old.features), len(c.now.features))
+	}
+}
+
+func TestListenerSettingIsListedOnce(t *testing.T) {
+	t.Parallel()
+	named := func(name string) string {
+		return manyRoutes(3, "9s") + objecttest.Manifest("Module", "default/ambassador", "config: {server_name: "+name+"}")
+	}
+	want := []string{"Listeners of 2 objects: Gateway/default/g, Listener/default/l", "serverName: a -> b, from Module/default/ambassador spec.config.server_name"}
+	if got := planOf(t, named("a"), named("b")); !slices.Equal(got, want) {
+		t.Errorf("got:\n%s", strings.Join(got, "\n"))
+	}
+}
+
+func TestFieldWithoutANameIsReported(t *testing.T) {
+	t.Parallel()
+	change := Change{Field: OtherField, Before: HiddenValue, After: HiddenValue, Hidden: true}
+	if got := change.line(); got != "other settings change" {
+		t.Errorf("the line is %q", got)
+	}
+}

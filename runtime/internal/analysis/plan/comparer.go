@@ -1,0 +1,169 @@
+package plan
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// comparer is the state of one call to Compare. It describes only the routes and listeners that can differ.
+type comparer struct {
+	old, now *Describer
+	routes   ir.RouteComparer
+	// changedSecrets and changedClusters have the names that both programs have with different content.
+	changedSecrets, changedClusters textSet
+
+	groups      []*changeGroup
+	groupsByKey map[changeKey]*changeGroup
+}
+
+func newComparer(old, now *translators.Result) *comparer {
+	c := &comparer{old: New(old), now: New(now), changedSecrets: textSet{}, changedClusters: textSet{}, groupsByKey: map[changeKey]*changeGroup{}}
+	for _, secret := range c.now.program.Secrets {
+		if before := ir.Find(c.old.program.Secrets, secret.Name); before != nil && !reflect.DeepEqual(before, secret) {
+			c.changedSecrets.add(secret.Name)
+		}
+	}
+	for _, cluster := range c.now.program.Clusters {
+		if before := c.old.cluster(cluster.Name); before != nil && c.clusterDiffers(*before, cluster) {
+			c.changedClusters.add(cluster.Name)
+		}
+	}
+	return c
+}
+
+func (c *comparer) clusterDiffers(old ir.Cluster, now *ir.Cluster) bool {
+	if tls := now.TLS; tls != nil && (c.changedSecrets[tls.Certificate] || c.changedSecrets[tls.Validation]) {
+		return true
+	}
+	old.Origins = now.Origins // They list the routes that share the cluster.
+	return !reflect.DeepEqual(&old, now)
+}
+
+func (c *comparer) hasChangedParts() bool { return len(c.changedSecrets)+len(c.changedClusters) > 0 }
+
+// usesChangedPart reports whether a route refers to one of the changed clusters or Secrets.
+func (c *comparer) usesChangedPart(r *ir.Route) bool {
+	if !c.hasChangedParts() {
+		return false
+	}
+	var clusters []string
+	if r.Forward != nil {
+		for _, backend := range r.Forward.Clusters {
+			clusters = append(clusters, backend.Cluster)
+		}
+		for _, mirror := range r.Forward.Mirrors {
+			clusters = append(clusters, mirror.Cluster)
+		}
+	}
+	for _, f := range r.Features {
+		traits := f.Traits()
+		for _, service := range traits.Services {
+			clusters = append(clusters, service.Cluster)
+		}
+		if slices.ContainsFunc(traits.Secrets, func(s *ir.SecretRef) bool { return c.changedSecrets[s.ID()] }) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(clusters, func(name string) bool { return c.changedClusters[name] })
+}
+
+func (c *comparer) compareRoutes() {
+	placements := placementsOf(c.now.program)
+	moved := pairRoutes(placementsOf(c.old.program), placements)
+	for _, ref := range slices.SortedFunc(maps.Keys(moved), snapshot.Ref.Compare) {
+		c.compareReach(ref, moved[ref])
+	}
+	groupsOfPair := map[[2]*servedRoute][]*changeGroup{}
+	for _, p := range placements {
+		if p.partner == nil {
+			continue
+		}
+		key := [2]*servedRoute{p.partner.servedRoute, p.servedRoute}
+		groups, isKnown := groupsOfPair[key]
+		if !isKnown {
+			groups = c.groupsOf(c.routeDifferences(p.partner, p, moved[p.partner.object]), false)
+			groupsOfPair[key] = groups
+		}
+		for _, g := range groups {
+			g.add(c.now.written(p.object), c.matchText(p), p.host)
+			g.compiled[p.route] = true
+		}
+	}
+}
+
+// routeDifferences compares two partners. moved is the object of the old one; it is not nil if their matches differ.
+func (c *comparer) routeDifferences(old, now *placement, moved *movedObject) []difference {
+	if old.route == nil { // Partners have the same kind, because only a TCP filter chain has no match.
+		return differences(c.old.Stream(old.listener, old.chain), c.now.Stream(now.listener, now.chain))
+	}
+	if c.routes.Equal(old.route, now.route) && !c.usesChangedPart(now.route) {
+		return nil
+	}
+	all := differences(c.old.Route(old.route), c.now.Route(now.route))
+	all = slices.DeleteFunc(all, func(d difference) bool { return d.followsFromAction(old.route, now.route) })
+	losesMatch := old.match != now.match && !moved.serves(old)
+	for i, d := range all {
+		switch {
+		case old.route.Rejects():
+			all[i].mayReject = false
+		case d.effect() == Match:
+			all[i].mayReject = losesMatch
+		case now.route.Rejects() && d.field() == "response.status":
+			all[i].mayReject = true
+		}
+	}
+	return all
+}
+
+// followsFromAction reports whether a setting only comes or goes with the route's kind of action. A redirect has no default timeout,
+// and a closed route would seem to lose its guards.
+func (d difference) followsFromAction(old, now *ir.Route) bool {
+	setting, routeWithout := d.old, now
+	if d.old == nil {
+		setting, routeWithout = d.now, old
+	}
+	switch {
+	case d.old != nil && d.now != nil, d.effect() == Match:
+		return false
+	case isClosed(routeWithout):
+		return true
+	}
+	return routeWithout.Forward == nil && setting.Source() == Source{}
+}
+
+// compareListeners compares the filter chains that both programs have.
+func (c *comparer) compareListeners() {
+	for _, l := range c.now.program.Listeners {
+		oldListener := ir.Find(c.old.program.Listeners, l.Name)
+		if oldListener == nil {
+			continue
+		}
+		oldChains := map[string]*ir.FilterChain{}
+		for _, chain := range oldListener.Chains {
+			oldChains[chain.Name] = chain
+		}
+		withoutChains := *oldListener
+		withoutChains.Chains = l.Chains
+		mayDiffer := c.hasChangedParts() || !reflect.DeepEqual(&withoutChains, l)
+		for _, chain := range l.Chains {
+			oldChain := oldChains[chain.Name]
+			isUnchanged := !mayDiffer && reflect.DeepEqual(oldChain, chain)
+			if oldChain == nil || isUnchanged {
+				continue
+			}
+			// A port's clear-text chain serves all of its hosts, whereas a TLS chain belongs to one Host or Gateway.
+			owner := first(l.Origins)
+			if chain.TLS != nil && len(chain.Origins) > 0 {
+				owner = chain.Origins[0]
+			}
+			for _, g := range c.groupsOf(differences(c.old.Listener(oldListener, oldChain), c.now.Listener(l, chain)), true) {
+				g.add(c.now.written(owner), "", chain.Match.ServerNames...)
+			}
+		}
+	}
+}

@@ -1,0 +1,141 @@
+package plan
+
+import (
+	"cmp"
+	"math"
+	"net/netip"
+	"slices"
+)
+
+// This file compares two descriptions.
+
+// difference is a setting with two values. One of old and now can be nil.
+type difference struct {
+	old, now  *Setting
+	mayReject bool
+}
+
+func (d difference) field() string  { return cmp.Or(d.now, d.old).Field }
+func (d difference) effect() Effect { return cmp.Or(d.now, d.old).Effect }
+
+// differences returns the settings that differ, in the order of the new description, followed by the removed ones.
+func differences(old, now []Setting) (all []difference) {
+	partners := make([]*Setting, len(now))
+	isTaken := make([]bool, len(old))
+	pairBy := func(belongTogether func(a, b *Setting) bool) {
+		for j := range now {
+			for i := 0; i < len(old) && partners[j] == nil; i++ {
+				if !isTaken[i] && old[i].Field == now[j].Field && belongTogether(&old[i], &now[j]) {
+					partners[j] = &old[i]
+					isTaken[i] = true
+				}
+			}
+		}
+	}
+	// A guard can move to another RoutePolicy, with or without an edit.
+	pairBy(func(a, b *Setting) bool { return a.Instance == b.Instance })
+	pairBy(func(a, b *Setting) bool { return a.SameValue(*b) })
+	pairBy(func(*Setting, *Setting) bool { return true })
+
+	// A further backend with the timeout of the others does not change that timeout.
+	for j, partner := range partners {
+		isNew := partner == nil && !hasValue(old, now[j])
+		isChanged := partner != nil && !partner.SameValue(now[j])
+		if isNew || isChanged {
+			all = append(all, difference{old: partner, now: &now[j]})
+		}
+	}
+	for i := range old {
+		if !isTaken[i] && !hasValue(now, old[i]) {
+			all = append(all, difference{old: &old[i]})
+		}
+	}
+	for i := range all {
+		all[i].mayReject = all[i].isStricter()
+	}
+	return all
+}
+
+func hasValue(description []Setting, s Setting) bool {
+	return slices.ContainsFunc(description, func(other Setting) bool { return other.Field == s.Field && other.SameValue(s) })
+}
+
+// source returns the cause of the new value, or that of the old value if no object sets the new one.
+func (d difference) source() (source Source, isOld bool) {
+	if d.now != nil {
+		source = d.now.Source()
+	}
+	if source != (Source{}) || d.old == nil {
+		return source, false
+	}
+	source = d.old.Source()
+	return source, source != Source{}
+}
+
+func (d difference) added() []string   { return itemsOnlyIn(d.now, d.old) }
+func (d difference) removed() []string { return itemsOnlyIn(d.old, d.now) }
+
+// itemsOnlyIn accepts nil for both settings.
+func itemsOnlyIn(s, other *Setting) []string {
+	if s == nil {
+		return nil
+	}
+	known := textSet{}
+	if other != nil {
+		known.add(other.Items...)
+	}
+	return slices.DeleteFunc(slices.Clone(s.Items), func(item string) bool { return known[item] })
+}
+
+// isStricter reports whether the new value can reject a request that the old one lets through. The caller decides about matches.
+func (d difference) isStricter() bool {
+	effect := d.effect()
+	switch {
+	case effect == NoEffect, effect == Match:
+		return false
+	case effect == Limit:
+		return d.lowersLimit()
+	case d.now == nil:
+		return effect == Exemption
+	case d.old == nil:
+		return effect != Exemption
+	case effect == Guard, d.old.Items == nil, d.now.Items == nil:
+		return true
+	case effect == DenyList:
+		return !coversAll(d.old.Items, d.added())
+	}
+	return !coversAll(d.now.Items, d.removed())
+}
+
+func (d difference) lowersLimit() bool {
+	before := math.Inf(1)
+	if d.old != nil {
+		before = d.old.Amount
+	}
+	return d.now != nil && d.now.Amount < before
+}
+
+// coversAll reports whether each item is an address range within one of the list, as 10.1.0.0/16 is within 10.0.0.0/8.
+func coversAll(list, items []string) bool {
+	var ranges []netip.Prefix
+	for _, item := range list {
+		ranges = append(ranges, addressRange(item))
+	}
+	for _, item := range items {
+		narrow := addressRange(item)
+		covers := func(wide netip.Prefix) bool { return wide.Bits() <= narrow.Bits() && wide.Contains(narrow.Addr()) }
+		if !slices.ContainsFunc(ranges, covers) {
+			return false
+		}
+	}
+	return true
+}
+
+// addressRange parses a CIDR range or a single address. For other text, it returns a range that has no address.
+func addressRange(text string) netip.Prefix {
+	if address, err := netip.ParseAddr(text); err == nil {
+		return netip.PrefixFrom(address, address.BitLen())
+	}
+	prefix, _ := netip.ParsePrefix(text) // the zero value after an error
+	return prefix
+}
