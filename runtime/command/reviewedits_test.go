@@ -176,7 +176,7 @@ func TestReviewComparesChangedRules(t *testing.T) {
 		{name: "limits of the base", base: app, change: fileTexts{moduleSettings: `{"grant": {"limits": {"outputBytes": 1}}}`}},
 		{name: "link out of the repository", base: app, script: `cp modules/app.wasm ../b.wasm; ln -s "$PWD/../b.wasm" modules`, exit: exitErrors, want: []string{"leads outside"}},
 		{name: "edited custom object", base: app, script: "sed -i s/tiny/WIDE/ base/app.yaml", exit: exitErrors,
-			want: []string{"spec.size of App/default/blog", "Changed settings\nApp/default/blog ("}},
+			want: []string{"spec.size of App/default/blog", "Changed settings\nApp/default/blog\n    hostnames: removes blog.example.com; adds wide.example.com"}},
 		{name: "custom object that another names", base: app, script: "sed -i s/tiny/WIDE/ base/site.yaml", exit: exitErrors, want: []string{"spec.size of Site/default/main"}},
 	})
 }
@@ -216,14 +216,13 @@ func TestReviewPrintsNoSecretOrCommand(t *testing.T) {
 func TestDiffPrintsNoCommand(t *testing.T) {
 	quiet(t)
 	gateway := yamlObject(gatewayV1, "Gateway", "name: edge", "spec: {gatewayClassName: chancery, listeners: [{name: http, port: 80, protocol: HTTP}]}")
-	route := func(path string) string {
-		return writeFile(t, "a.yaml", gateway+yamlObject(gatewayV1, "HTTPRoute", "name: a", "spec: {parentRefs: [{name: edge}], "+
-			"rules: [{matches: [{path: {type: RegularExpression, value: '/"+path+"'}}], backendRefs: [{name: web, port: 80}]}]}"))
-	}
+	route := yamlObject(gatewayV1, "HTTPRoute", "name: a", "spec: {parentRefs: [{name: edge}], rules: [{backendRefs: [{name: web, port: 80}]}]}")
+	login := yamlObject("chancery.dev/v1alpha1", "RoutePolicy", "name: a", "spec: {targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: a}], "+
+		"jwt: {providers: [{issuer: '##[error]a', remoteJwks: {url: 'https://id.test/keys'}}]}}")
 	for _, flag := range []string{"--access=false", "--access"} {
-		_, out, errs := call(t, "", "diff", flag, route("admin"), route("##[error]a"))
+		_, out, errs := call(t, "", "diff", flag, writeFile(t, "a.yaml", gateway+route+login), writeFile(t, "a.yaml", gateway+route))
 		if text := out + errs; !strings.Contains(text, "[error]a") || strings.Contains(text, "##[") {
-			t.Errorf("diff %s lacks the path, or starts a command:\n%s", flag, text)
+			t.Errorf("diff %s lacks the issuer, or starts a command:\n%s", flag, text)
 		}
 	}
 }
