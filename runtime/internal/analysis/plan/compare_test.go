@@ -79,6 +79,10 @@ func TestCompareExplainsAnEdit(t *testing.T) {
 			[]string{"HTTPRoute/default/s (a.test, prefix /)", "timeouts.request: 5s -> 6s, from HTTPRoute/default/s spec.rules[0].timeouts.request"}},
 		"one of two rate limits": {limited("x-a"), limited("x-b"), []string{atRoot,
 			"globalRateLimit.descriptors[1].entries.header: x-a -> x-b, " + byPolicy + "globalRateLimit" + rejects}},
+		"removed guard with an exemption": {own("externalAuth: {failOpen: true, http: {url: 'https://auth.test'}}"), sampleRoute(""), []string{atRoot,
+			"externalAuth.http.url: https://auth.test -> (unset), was " + byPolicy + "externalAuth.http.url",
+			"externalAuth.http.timeout: 5s -> (unset), was " + byPolicy + "externalAuth.http",
+			"externalAuth.failOpen: true -> (unset), was " + byPolicy + "externalAuth.failOpen"}},
 		"TCP backend": {stream("web"), stream("canary"), []string{"TCPMapping/default/r", "backendRefs: removes web:80; adds canary:80, from TCPMapping/default/r spec.service"}},
 	} {
 		t.Run(name, func(t *testing.T) {

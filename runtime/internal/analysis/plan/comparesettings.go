@@ -5,6 +5,7 @@ import (
 	"math"
 	"net/netip"
 	"slices"
+	"strings"
 )
 
 // This file compares two descriptions.
@@ -50,10 +51,25 @@ func differences(old, now []Setting) (all []difference) {
 			all = append(all, difference{old: &old[i]})
 		}
 	}
-	for i := range all {
-		all[i].mayReject = all[i].isStricter()
+	all = slices.DeleteFunc(all, func(d difference) bool { return d.isServerDetail() && d.comesWithGuard(old, now) })
+	for i, d := range all {
+		goesWithGuard := d.now == nil && d.comesWithGuard(old, now) // such as failOpen
+		all[i].mayReject = d.isStricter() && !goesWithGuard
 	}
 	return all
+}
+
+// comesWithGuard reports whether the setting is a part of a guard, such as jwt, that only one description has.
+func (d difference) comesWithGuard(old, now []Setting) bool {
+	guard, _, isPart := strings.Cut(d.field(), ".")
+	belongs := func(s Setting) bool { return isBelow(s.Field, guard) }
+	return isPart && cmp.Or(d.now, d.old).origin.at != "" && slices.ContainsFunc(old, belongs) != slices.ContainsFunc(now, belongs)
+}
+
+// isServerDetail reports whether the setting is one of the connection to a guard's server, most of which follow from its URL.
+func (d difference) isServerDetail() bool {
+	s := cmp.Or(d.now, d.old)
+	return strings.HasPrefix(s.Field, s.origin.field+".")
 }
 
 func hasValue(description []Setting, s Setting) bool {
