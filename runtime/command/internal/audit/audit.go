@@ -77,6 +77,9 @@ type result struct {
 	Expires   string `json:"expires,omitempty"`
 	// Environments are those with this result, if the input has several.
 	Environments []string `json:"environments,omitempty"`
+	// Namespace and OnDeny are only in the HTML report. They are exported so that they are redacted.
+	Namespace string `json:"-"`
+	OnDeny    string `json:"-"`
 
 	// source is policies.Verdict.Source.
 	ref, source snapshot.Ref
@@ -111,6 +114,7 @@ func resultsOf(in *preview.Result, diagnostics []snapshot.Diagnostic) (results [
 	add := func(one result) {
 		one.locate(a.Violations(one.ref, one.Policy), routes[cmp.Or(one.source, one.ref)])
 		one.Tenant, one.Owner = a.Tenant(one.ref.Namespace), a.TenantOwner(one.ref.Namespace)
+		one.Namespace = one.ref.Namespace
 		results = append(results, one)
 	}
 	decisions, reasons := a.Verdicts(), map[snapshot.Ref]string{}
@@ -165,7 +169,7 @@ func compareUrgency(a, b string) int { return slices.Index(byUrgency, a) - slice
 func resultOf(p *engine.Policy, v *policies.Verdict, whySkipped string) result {
 	r := result{Policy: p.ID, Object: v.Object.Ref.String(), Result: pass, Severity: cmp.Or(p.Meta.Severity, "medium"), Enforcement: p.Spec.Enforcement,
 		Position: v.Object.Root().Source.Position.String(), File: v.Object.Root().Source.Position.File,
-		ref: v.Object.Ref, source: v.Source, meta: p.Meta}
+		OnDeny: cmp.Or(p.Spec.OnDeny, "remove"), ref: v.Object.Ref, source: v.Source, meta: p.Meta}
 	var messages []string
 	for _, d := range v.Findings {
 		outcome := outcomeNames[coverage.OutcomeOf(&d)]

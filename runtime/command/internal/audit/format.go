@@ -2,9 +2,7 @@ package audit
 
 import (
 	"cmp"
-	_ "embed"
 	"fmt"
-	"html/template"
 	"io"
 	"maps"
 	"slices"
@@ -20,9 +18,6 @@ import (
 // Formats are the names that Write accepts.
 var Formats = []string{"text", "json", "csv", "html", "sarif"}
 
-//go:embed report.html
-var page string
-
 // Write writes the report in one of the Formats.
 func (r *Report) Write(w io.Writer, format string, o report.Options) error {
 	if format == "sarif" {
@@ -36,8 +31,7 @@ func (r *Report) Write(w io.Writer, format string, o report.Options) error {
 	case "csv":
 		return r.writeCSV(w)
 	case "html":
-		functions := template.FuncMap{"outcomes": func() []string { return byUrgency }}
-		return template.Must(template.New("").Funcs(functions).Parse(page)).Execute(w, r)
+		return r.writeHTML(w)
 	}
 	return r.writeText(w)
 }
