@@ -42,12 +42,13 @@ func TestPageOpensWithRoutesByTenant(t *testing.T) {
 	expect(".cards > .bad:first-child strong", "3 of 7 served")
 	// The columns are served, degraded, denied, closed and inactive.
 	expect(".counts tbody", "pay serves nothing 0 0 0 2 0 news serves nothing 0 0 1 0 0 music 1 0 0 0 1 books 2 0 0 0 0")
-	if b.Eval(`document.querySelector("[aria-labelledby=errors]").getBoundingClientRect().bottom < innerHeight`) != "true" {
-		t.Error("the errors are not on the first screen")
+	if b.Eval(`document.querySelector("[aria-labelledby=errors]").getBoundingClientRect().bottom < 2 * innerHeight`) != "true" {
+		t.Error("the errors are not on the first two screens")
 	}
 	b.Eval(`document.querySelector(".counts a").click()`)
 	b.WaitFor("tenant=pay")
 	expect(".counts tbody", "pay serves nothing 0 0 0 2 0")
+	expect(".cards > :first-child strong", "0 of 2 served")
 	expect("[aria-labelledby=errors] a", "RoutePolicy/pay/keys")
 }
 
@@ -82,17 +83,26 @@ func TestPageWith300RoutesStaysShort(t *testing.T) {
 		b.Screenshot(fmt.Sprint("300-routes-", width))
 		for _, c := range []struct{ selector, condition, want string }{
 			{"#failing a", "e.checkVisibility() && e.getBoundingClientRect().bottom < 3 * innerHeight", "10"},
-			{".host", "e.open", "5"},
+			{".host", "e.innerText.includes('problem')", "5"},
 			{".host > summary", "e.innerText.startsWith('team-59.test')", "1"},
-			{".host td", "e.checkVisibility() && e.innerText.includes('/r298/')", "1"},
+			{".host td", "e.textContent.includes('/r298/')", "1"},
 			{".host td", "e.checkVisibility() && e.innerText.includes('check_ready')", "0"},
-			{".stack tr", "e.innerText.includes('colour')", "1"},
 			{"html, .scroll", "e.scrollWidth > e.clientWidth", "0"},
-			{"html", "e.scrollHeight < 12 * innerHeight", "1"},
+			{"html", "e.scrollHeight < 6 * innerHeight", "1"},
 		} {
 			if got := b.Eval(fmt.Sprintf("[...document.querySelectorAll(%q)].filter(e => %s).length", c.selector, c.condition)); got != c.want {
 				t.Errorf("at %d pixels, %s of %q have %s, want %s", width, got, c.selector, c.condition, c.want)
 			}
+		}
+	}
+	for view, script := range map[string]string{
+		"routes":   `document.querySelectorAll(".host[open]").length == 5`,
+		"findings": `[...document.querySelectorAll(".stack tr")].filter(e => e.innerText.includes("colour")).length == 1`,
+	} {
+		b.Call("Page.navigate", `{"url": "http://127.0.0.1:%d/?view=%s"}`, s.health, view)
+		b.WaitFor("/diag/?view=" + view)
+		if b.Eval(script) != "true" {
+			t.Errorf("%s is false in the view %s", script, view)
 		}
 	}
 }

@@ -180,7 +180,7 @@ func (g *gateway) page(query string) string {
 
 func (g *gateway) result() servedResult {
 	var hosts, codes []string
-	page := strings.ReplaceAll(g.page(""), fmt.Sprint("127.0.0.1:", g.health), "the health port") // the backend of the probes
+	page := strings.ReplaceAll(g.page("?view=routes"), fmt.Sprint("127.0.0.1:", g.health), "the health port") // the backend of the probes
 	for _, table := range hostTable.FindAllString(page, -1) {
 		// The order of guards and of equal matches follows the age of their objects, which a file does not have.
 		rows := rowStart.Split(table, -1)

@@ -26,6 +26,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/proxy/fence"
 	"github.com/chancery-gateway/chancery/runtime/internal/proxy/jwks"
 	"github.com/chancery-gateway/chancery/runtime/internal/proxy/passwords"
+	"github.com/chancery-gateway/chancery/runtime/internal/proxy/responses"
 	"github.com/chancery-gateway/chancery/runtime/internal/replicas"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/memory"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
@@ -143,6 +144,7 @@ type Gateway struct {
 	newest         atomic.Pointer[snapshot.Snapshot]
 	peers          atomic.Pointer[[]replicas.Status]
 	backends       backendCache
+	responses      responses.Reader
 	bootstrapDue   chan struct{}               // the bootstrap may have changed
 	fleet          func(context.Context) error // serves remote Envoy proxies; nil without --fleet-address
 	validation     *validation                 // also set without a validator; see validation.enabled

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/page"
+	"github.com/chancery-gateway/chancery/runtime/supervisor"
 )
 
 // pageState returns the data of the diagnostics page: the overview and the compile result.
@@ -29,5 +30,8 @@ func (g *Gateway) pageState(ctx context.Context) page.State {
 		s.Policies = active.Policies
 	}
 	s.Coverage = g.options.Coverage.Report()
+	if e.Process.State == supervisor.Running {
+		s.Responses = g.responses.Read(ctx, g.adminAddress(), e.Process.Since, time.Now())
+	}
 	return s
 }

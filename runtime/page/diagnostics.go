@@ -6,22 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/runtime/trace"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/translators"
 )
 
-// findingsShown and routesShown bound one page of a list.
-const (
-	findingsShown = 20
-	routesShown   = 100
-)
-
-// findings is one page of them, the gravest first.
-type findings struct {
-	Rows []finding
-	pager
-}
+// repeatsShown bounds the objects in a row of equal diagnostics.
+const repeatsShown = 100
 
 // finding is a diagnostic in texts.
 type finding struct {
@@ -33,17 +22,31 @@ type finding struct {
 	Repeats int
 }
 
-func list(all []snapshot.Diagnostic, search string, q url.Values) (f findings) {
-	var kept []snapshot.Diagnostic
+// addDiagnostics counts the diagnostics, and lists those that the search finds, the gravest first.
+func (v *view) addDiagnostics(all []snapshot.Diagnostic) {
+	var errors, found []snapshot.Diagnostic
 	for _, d := range all {
-		if has(search, d.Object.String(), d.Message, d.Path, d.Help, d.Policy, codeOf(d)) {
-			kept = append(kept, d)
+		switch d.Severity {
+		case snapshot.Error:
+			errors = append(errors, d)
+		case snapshot.Warning:
+			v.Warnings++
+		default:
+			v.Infos++
+		}
+		if has(v.Query, d.Object.String(), d.Message, d.Path, d.Help, d.Policy, codeOf(d)) {
+			found = append(found, d)
 		}
 	}
-	slices.SortStableFunc(kept, func(a, b snapshot.Diagnostic) int { return cmp.Or(cmp.Compare(a.Severity, b.Severity), a.Compare(b)) })
-	groups := grouped(kept)
-	low, high, p := page(q, "fp", "findings", findingsShown, len(groups))
-	return findings{groups[low:high], p}
+	v.Errors = len(errors)
+	v.FirstErrors = head(grouped(errors), summaryErrors)
+	slices.SortStableFunc(found, func(a, b snapshot.Diagnostic) int { return cmp.Or(cmp.Compare(a.Severity, b.Severity), a.Compare(b)) })
+	v.Listed = cut(v, "findings", grouped(found))
+	if !v.isPaged("findings") {
+		for i, row := range v.Listed.Rows {
+			v.Listed.Rows[i].Equal = head(row.Equal, linksShown)
+		}
+	}
 }
 
 // grouped returns one row for the diagnostics that differ only in their object and field.
@@ -58,7 +61,7 @@ func grouped(ds []snapshot.Diagnostic) (groups []finding) {
 			continue
 		}
 		groups[i].Repeats++
-		if groups[i].Repeats <= routesShown {
+		if groups[i].Repeats <= repeatsShown {
 			groups[i].Equal = append(groups[i].Equal, row)
 		}
 	}
@@ -101,41 +104,13 @@ type source struct{ Name, Link string }
 
 func sources(refs []snapshot.Ref) (all []source) {
 	for _, r := range refs {
-		all = append(all, source{r.String(), objectLink(r)})
+		all = append(all, sourceOf(r))
 	}
 	return all
 }
 
+func sourceOf(r snapshot.Ref) source { return source{r.String(), objectLink(r)} }
+
 func objectLink(r snapshot.Ref) string {
 	return "?" + url.Values{"object": {r.String()}}.Encode() + "#object"
-}
-
-// object is what the objects of one name became.
-type object struct {
-	Asked string
-	Found []followed
-}
-
-// followed is one of them.
-type followed struct {
-	*trace.Object
-	Name     string
-	Findings []finding
-}
-
-// follow takes the diagnostics of all stages, because the result lacks the denial of a removed route.
-func follow(r *translators.Result, diagnostics []snapshot.Diagnostic, name string) *object {
-	o := &object{Asked: name}
-	for _, found := range trace.Find(r.Snapshot, name) {
-		f := followed{Object: trace.Follow(r, found), Name: found.Ref.String()}
-		var about []snapshot.Diagnostic
-		for _, d := range diagnostics {
-			if d.Object == found.Ref {
-				about = append(about, d)
-			}
-		}
-		f.Findings = rows(about)
-		o.Found = append(o.Found, f)
-	}
-	return o
 }

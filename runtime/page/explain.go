@@ -3,7 +3,6 @@ package page
 import (
 	"cmp"
 	"encoding/json"
-	"net/http"
 	"net/url"
 	"regexp"
 	"slices"
@@ -20,7 +19,7 @@ import (
 
 // ask is the box in which an author asks about a request.
 type ask struct {
-	Method, URL, Headers string
+	Method, URL, Headers, ClientAddress string
 	// Problem says why the request cannot be read.
 	Problem string
 	// Text is the trace. Verdict and Problems are those of `chancery explain`. Good means that the request succeeds.
@@ -36,16 +35,19 @@ type ask struct {
 }
 
 func read(q url.Values) ask {
-	return ask{Method: strings.TrimSpace(q.Get("method")), URL: strings.TrimSpace(q.Get("url")), Headers: q.Get("headers")}
+	return ask{Method: strings.TrimSpace(q.Get("method")), URL: strings.TrimSpace(q.Get("url")), Headers: q.Get("headers"),
+		ClientAddress: strings.TrimSpace(q.Get("client"))}
 }
 
 // answer has the simulator follow the request, where one is asked about.
-func answer(gateway *State, q url.Values) ask {
-	a, s, found := read(q), new(*gateway.Result), gateway.Findings
-	s.Admitted = cmp.Or(s.Admitted, s.Snapshot)
+func (v *view) answer() {
+	a := &v.Ask
 	if a.URL == "" {
-		return a
+		return
 	}
+	s := new(*v.Result)
+	s.Admitted = cmp.Or(s.Admitted, s.Snapshot)
+	s.Diagnostics = v.Findings // The compiler's own lack the denial of a removed route.
 	at := a.URL
 	if !strings.Contains(at, "://") {
 		at = "http://" + at
@@ -56,23 +58,23 @@ func answer(gateway *State, q url.Values) ask {
 			headers = append(headers, line)
 		}
 	}
-	request := &routetest.Request{Method: a.Method, URL: at}
+	request := &routetest.Request{Method: a.Method, URL: at, ClientAddress: a.ClientAddress}
 	r, err := request.Parse(headers...)
 	if err != nil {
 		a.Problem = err.Error()
-		return a
+		return
 	}
-	predictor := routetest.NewPredictor(s, nil)
-	prediction, err := predictor.Predict(request, r)
+	r.HideValues = true
+	explainer := serving.NewExplainer(s)
+	result, err := routetest.NewPredictor(s, nil).Explain(request, r, explainer)
 	if err != nil {
 		a.Problem = err.Error()
-		return a
+		return
 	}
-	t, program := &prediction.Trace, s.Effective()
-	a.Text, a.Suspects = t.Text(), suspects(s.Snapshot, found, r)
-	explainer := serving.NewExplainer(s)
-	a.Verdict, a.Problems = predictor.Verdict(prediction), explainer.Request(t)
-	a.Good = succeeds(a.Verdict) && len(a.Problems) == 0
+	t, program := &result.Trace, s.Effective()
+	a.Text, a.Suspects = traceText(t), suspects(s.Snapshot, v.Findings, r)
+	a.Verdict, a.Problems = result.Verdict, result.Problems
+	a.Good = a.Verdict.Succeeds() && len(a.Problems) == 0
 	var involved []ir.Origin
 	for _, o := range t.Outcomes {
 		involved = append(involved, o.Origins...)
@@ -86,12 +88,16 @@ func answer(gateway *State, q url.Values) ask {
 	}
 	slices.SortFunc(involved, ir.Origin.Compare)
 	a.Sources = sources(slices.Compact(involved))
-	return a
 }
 
-func succeeds(v *routetest.Verdict) bool {
-	isAnswered := v.Backend != "" || v.Backends != nil || v.Status != 0
-	return isAnswered && !v.Undecided && v.RejectedBy == "" && v.Status < http.StatusBadRequest
+func traceText(t *simulator.Trace) string {
+	text := t.Text()
+	for _, o := range t.Outcomes {
+		for _, f := range cmp.Or(o.Matched, &ir.Route{}).Features {
+			text = strings.ReplaceAll(text, f.String(), withoutHeaderValues(f).String())
+		}
+	}
+	return text
 }
 
 // mostSuspects bounds the findings beside an answer.

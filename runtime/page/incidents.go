@@ -7,33 +7,27 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
-// These bounds keep the incidents of one kind, or the routes of one incident, from pushing the others off the first screen.
-const incidentsOfKind, routesOfIncident = 3, 5
-
-// incidentRow is an incident with links to its routes. MoreRoutes are folded.
+// incidentRow is an incident with links to its routes.
 type incidentRow struct {
-	Kind, Message      string
-	Routes, MoreRoutes []source
+	Kind, Message string
+	Routes        someLinks
+	// rank counts the earlier incidents of the same kind.
+	rank int
 }
 
-// incidentRows returns the incidents of the selected tenant's routes: those to show at once, and those to fold.
-func incidentRows(incidents []serving.Incident, filter tenantFilter) (shown, folded []incidentRow) {
+// incidentRows returns the incidents of the selected tenant's routes. The kinds take turns, so that many incidents of one kind
+// cannot push the others out of the overview.
+func (v *view) incidentRows(incidents []serving.Incident) (rows []incidentRow) {
 	ofKind := map[string]int{}
 	for _, x := range incidents {
-		routes := sources(slices.DeleteFunc(slices.Clone(x.Routes), func(r snapshot.Ref) bool { return !filter.selects(r) }))
-		if len(routes) == 0 {
-			continue
-		}
-		n := min(len(routes), routesOfIncident)
-		row := incidentRow{x.Kind, x.Message, routes[:n], routes[n:]}
-		ofKind[x.Kind]++
-		if ofKind[x.Kind] <= incidentsOfKind {
-			shown = append(shown, row)
-		} else {
-			folded = append(folded, row)
+		routes := slices.DeleteFunc(slices.Clone(x.Routes), func(r snapshot.Ref) bool { return !v.tenant.selects(r) })
+		if len(routes) > 0 {
+			rows = append(rows, incidentRow{x.Kind, x.Message, v.someLinks("incidents", sources(routes)), ofKind[x.Kind]})
+			ofKind[x.Kind]++
 		}
 	}
-	return shown, folded
+	slices.SortStableFunc(rows, func(a, b incidentRow) int { return a.rank - b.rank })
+	return rows
 }
 
 // hasAllServices reports whether a Service of the namespace that the snapshot lacks does not exist. With files, DNS may know it.

@@ -4,6 +4,7 @@ package page
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	_ "embed" // for the template and its style sheet
@@ -18,9 +19,13 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/grid"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
+	"github.com/chancery-gateway/chancery/runtime/internal/proxy/responses"
 	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/xds"
 	"github.com/chancery-gateway/chancery/xds/validator"
 )
@@ -53,6 +58,8 @@ type State struct {
 	Modules   []modules.Report
 	// Coverage has the objects of the Policies.
 	Coverage coverage.Report
+	// Responses has the counters of the local Envoy. It is nil without one.
+	Responses *responses.Reading
 }
 
 // Policy is one policy in force.
@@ -63,8 +70,13 @@ type Policy struct {
 //go:embed page.html
 var markup string
 
+//go:embed parts.html
+var parts string
+
 //go:embed page.css
-var style string
+var ownStyle string
+
+var style = ownStyle + grid.Style
 
 var shape = sync.OnceValue(func() *template.Template {
 	return template.Must(template.New("page").Funcs(template.FuncMap{
@@ -73,7 +85,9 @@ var shape = sync.OnceValue(func() *template.Template {
 		"list":  func(all []string) string { return strings.Join(all, ", ") },
 		"short": func(digest string) string { d := strings.TrimPrefix(digest, "sha256:"); return d[:min(12, len(d))] },
 		"age":   func(t time.Time) string { return time.Since(t).Round(time.Second).String() },
-	}).Parse(markup))
+		"clock": func(t time.Time) string { return t.UTC().Format("15:04:05") },
+		"date":  func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 MST") },
+	}).Parse(strings.TrimSpace(grid.Template) + parts + markup))
 })
 
 // policy lets the browser use the style sheet within the page, send the page's own forms, and nothing else.
@@ -100,33 +114,41 @@ func Handler(state func(ctx context.Context) State) http.Handler {
 	})
 }
 
-// view is the state as the template wants it.
+// view is the state as the template wants it. With a Tenant, it has only that tenant's objects and counts.
 type view struct {
 	State
-	Query    string
-	Host     string
-	Errors   int
-	Warnings int
-	Infos    int
-	Listed   findings
-	Counts   []count
-	Routes   routes
-	Ask      ask
-	Object   *object
-	Stuck    []refusal
+	// View is the only section on the page, or "" for the overview.
+	View                string
+	Tenant, Query, Host string
 
-	// Summary is nil before the first compile. FirstErrors follow it.
-	Summary     *summary
-	FirstErrors []finding
-
-	// Tenant is the selected tenant, or "" for all.
-	Tenant     string
-	Tenants    []*tenantRow
-	Isolated   bool
-	PolicyRows []policyRow
-	// FirstPolicies are in the summary. Matched is nil unless the query names a policy.
+	Errors, Warnings, Infos int
+	Counts                  []count
+	// Summary is nil before the first compile.
+	Summary       *summary
+	Grid          teamGrid
 	FirstPolicies []policyRow
-	Matched       *matchedObjects
+	FirstErrors   []finding
+
+	Ask        ask
+	AllTenants []*tenantRow
+	Tenants    listing[*tenantRow]
+	Isolated   bool
+	Listed     listing[finding]
+	PolicyRows listing[policyRow]
+	Exceptions listing[exceptionRow]
+	ModuleRows listing[modules.Report]
+	Routes     listing[host]
+	NodeRows   listing[xds.NodeStatus]
+	Stuck      []refusal
+	// These are nil unless the query names an object or a policy.
+	Object  *object
+	Matched *matchedObjects
+
+	query  url.Values
+	tenant tenantFilter
+	// These are nil before the first compile.
+	describer *plan.Describer
+	clusters  map[string]*ir.Cluster
 }
 
 type count struct {
@@ -150,96 +172,90 @@ type refusal struct {
 }
 
 func compose(s State, q url.Values) *view {
-	v := &view{State: s, Query: strings.TrimSpace(q.Get("q")), Host: strings.ToLower(strings.TrimSpace(q.Get("host")))}
-	for _, d := range s.Findings {
-		switch d.Severity {
-		case snapshot.Error:
-			v.Errors++
-		case snapshot.Warning:
-			v.Warnings++
-		default:
-			v.Infos++
-		}
-	}
-	v.Tenant = q.Get("tenant")
-	tenant := tenantFilter{name: v.Tenant}
+	v := &view{State: s, View: viewOf(q), Ask: read(q), query: q,
+		Tenant: q.Get("tenant"), Query: strings.TrimSpace(q.Get("q")), Host: strings.ToLower(strings.TrimSpace(q.Get("host")))}
+	v.tenant.name = v.Tenant
 	if s.Result != nil {
-		tenant.grants = s.Result.Intermediate.Grants
+		v.tenant.grants = s.Result.Intermediate.Grants
 	}
-	selected := slices.DeleteFunc(slices.Clone(s.Findings), func(d snapshot.Diagnostic) bool { return !tenant.selects(d.Object) })
-	v.Listed = list(selected, v.Query, q)
-	v.PolicyRows = policyRows(&s, tenant, selected)
-	v.FirstPolicies = v.PolicyRows[:min(len(v.PolicyRows), summaryPolicies)]
-	v.Matched = listMatched(v.PolicyRows, q)
-	errors := slices.DeleteFunc(slices.Clone(selected), func(d snapshot.Diagnostic) bool { return d.Severity != snapshot.Error })
-	groups := grouped(errors)
-	v.FirstErrors = groups[:min(len(groups), summaryErrors)]
-	for _, n := range s.Nodes {
+	selected := slices.DeleteFunc(slices.Clone(s.Findings), func(d snapshot.Diagnostic) bool { return !v.tenant.selects(d.Object) })
+	v.addDiagnostics(selected)
+	policies := v.policyRows(selected)
+	v.PolicyRows = cut(v, "policies", policies)
+	v.FirstPolicies = head(policies, summaryPolicies)
+	v.Grid = v.teamGrid(policies)
+	v.Matched = v.listMatched(policies)
+	isHealthy := func(m modules.Report) bool { return m.Stopped == "" && m.Error == "" }
+	v.ModuleRows = cut(v, "modules", moveToEnd(s.Modules, isHealthy))
+	v.addNodeRows()
+	if s.Result == nil || s.Result.Program == nil {
+		return v
+	}
+	v.describer = plan.New(s.Result)
+	v.clusters = map[string]*ir.Cluster{}
+	for _, c := range s.Result.Program.Clusters {
+		v.clusters[c.Name] = c
+	}
+	v.Counts = v.countNodes()
+	v.addTenants()
+	v.Exceptions = cut(v, "exceptions", v.exceptionRows(time.Now()))
+	if s.Result.Admitted != nil {
+		v.Summary = v.summarize()
+	}
+	if v.Shows("routes") {
+		v.Routes = v.findRoutes()
+	}
+	v.answer()
+	if name := strings.TrimSpace(q.Get("object")); name != "" {
+		v.Object = v.follow(name, policies)
+	}
+	return v
+}
+
+// addNodeRows lists the Envoy proxies, and the resources that those on the page reject. Proxies that reject any come first.
+func (v *view) addNodeRows() {
+	acceptsAll := func(n xds.NodeStatus) bool {
+		return !slices.ContainsFunc(n.Types, func(t xds.TypeStatus) bool { return len(t.Refused) > 0 })
+	}
+	v.NodeRows = cut(v, "envoys", moveToEnd(v.Nodes, acceptsAll))
+	for _, n := range v.NodeRows.Rows {
 		for _, t := range n.Types {
 			for _, r := range t.Refused {
 				v.Stuck = append(v.Stuck, refusal{n.ID, t.Type, r.Text, r.Names, r.Origins})
 			}
 		}
 	}
-	if s.Result == nil || s.Result.Program == nil {
-		v.Ask = read(q)
-		return v
+	if v.View == "" {
+		v.Stuck = head(v.Stuck, summaryErrors)
 	}
-	p := s.Result.Program
-	hosts, rows := 0, 0
-	for _, rc := range p.RouteConfigs {
-		hosts += len(rc.VirtualHosts)
-		for _, h := range rc.VirtualHosts {
-			rows += len(h.Routes)
-		}
-	}
-	v.Counts = []count{{"listener", len(p.Listeners)}, {"virtual host", hosts}, {"route", rows}, {"cluster", len(p.Clusters)}, {"endpoint set", len(p.EndpointSets)}, {"secret", len(p.Secrets)}}
-	v.Tenants, v.Isolated = tenant.rows(p, s.Findings), tenant.grants.Enforced()
-	if s.Result.Admitted != nil {
-		v.Summary = summarize(&s, tenant)
-	}
-	v.Routes = v.findRoutes(tenant, q)
-	v.Ask = answer(&s, q)
-	if name := strings.TrimSpace(q.Get("object")); name != "" {
-		v.Object = follow(s.Result, s.Findings, name)
-	}
-	return v
 }
 
-// pager leads through a long list.
-type pager struct {
-	// From and To count from 1; Total is what the search left.
-	From, To, Total int
-	// Before and After are the links to the pages beside this one, "" for none.
-	Before, After string
-}
-
-// page reads the number of the page from the query, and returns which part of total things it shows.
-func page(q url.Values, key, anchor string, size, total int) (low, high int, p pager) {
-	n, err := strconv.Atoi(q.Get(key))
-	if last := max(0, total-1) / size; err != nil || n < 1 {
-		n = 1
-	} else if n > last+1 {
-		n = last + 1
-	}
-	low = (n - 1) * size
-	high = min(total, low+size)
-	link := func(n int) string {
-		to := url.Values{}
-		for k, v := range q {
-			to[k] = v
+// countNodes counts the program, or the part of it that has the selected tenant's routes.
+func (v *view) countNodes() []count {
+	p := v.Result.Program
+	hosts, routes, clusters := 0, 0, map[string]bool{}
+	for _, config := range p.RouteConfigs {
+		for _, h := range config.VirtualHosts {
+			before := routes
+			for _, r := range h.Routes {
+				if !v.tenant.selects(r.Origins...) {
+					continue
+				}
+				routes++
+				for _, c := range cmp.Or(r.Forward, &ir.Forward{}).Clusters {
+					clusters[c.Cluster] = true
+				}
+			}
+			if routes > before || v.Tenant == "" {
+				hosts++
+			}
 		}
-		to.Set(key, strconv.Itoa(n))
-		return "?" + to.Encode() + "#" + anchor
 	}
-	p = pager{From: min(low+1, total), To: high, Total: total}
-	if n > 1 {
-		p.Before = link(n - 1)
+	if v.Tenant != "" {
+		return []count{{"virtual host", hosts}, {"route", routes}, {"cluster", len(clusters)}}
 	}
-	if high < total {
-		p.After = link(n + 1)
-	}
-	return low, high, p
+	return []count{{"listener", len(p.Listeners)}, {"virtual host", hosts}, {"route", routes}, {"cluster", len(p.Clusters)},
+		{"endpoint set", len(p.EndpointSets)}, {"secret", len(p.Secrets)}}
 }
 
 // shortType returns the last word of a type URL.

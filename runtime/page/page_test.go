@@ -106,13 +106,19 @@ func skeleton(n *html.Node) string {
 // TestNamesAreEscaped checks that object names are shown literally, and never change the page's elements.
 func TestNamesAreEscaped(t *testing.T) {
 	query := func(name string) string {
-		return "?" + url.Values{"q": {name}, "host": {""}, "url": {name}, "method": {name}, "headers": {name}, "object": {name}}.Encode()
+		return "?" + url.Values{"q": {name}, "host": {""}, "url": {name}, "method": {name}, "headers": {name}, "client": {name}}.Encode()
 	}
 	harmless, _ := load(t, full("tame"), query("tame"))
 	for _, name := range []string{
 		`<script>alert(1)</script>`, `"><img/src=x/onerror=alert(1)>`, `'onmouseover='alert(1)`, `javascript:alert(1)`, `</style><svg/onload=alert(1)>`, `</textarea><b>`, `-->`, `{{.Version}}`, `</title><h1>`, "&lt;&amp;", "\u202e\u0000", `]]>`, "`${1}`",
 	} {
 		s := full(name)
+		for _, key := range []string{"object", "policy", "tenant", "view"} {
+			want, _ := load(t, full("tame"), "?namespace=tame&"+key+"=tame")
+			if got, body := load(t, s, "?"+url.Values{key: {name}, "namespace": {name}}.Encode()); skeleton(got) != skeleton(want) {
+				t.Errorf("%s=%q changes the page:\n%s", key, name, body)
+			}
+		}
 		got, body := load(t, s, query(name))
 		if a, b := skeleton(harmless), skeleton(got); a != b {
 			t.Errorf("%q changes the page:\n%s", name, body[:min(len(body), 4000)])
@@ -133,7 +139,7 @@ func TestNamesAreEscaped(t *testing.T) {
 
 // TestPageIsSelfContained checks that the page has no script, fetches nothing, and has the markup that screen readers need.
 func TestPageIsSelfContained(t *testing.T) {
-	page, _ := load(t, full("tame"), "?url=http://tame/&object=Mapping/tame/tame")
+	page, _ := load(t, full("tame"), "?url=http://tame/")
 	ids, targets := map[string]int{}, []string{}
 	level := 0
 	for d := range page.Descendants() {
@@ -155,7 +161,7 @@ func TestPageIsSelfContained(t *testing.T) {
 			if at := strings.IndexByte(to, '#'); at >= 0 {
 				targets = append(targets, to[at+1:])
 			}
-			if strings.Contains(to, "//") || text(d) == "" {
+			if strings.Contains(to, "//") && text(d) != "guide on metrics" || text(d) == "" {
 				t.Errorf("a link leads to %q, with the text %q", to, text(d))
 			}
 		case "input", "textarea", "select":
@@ -216,7 +222,7 @@ func TestThousandsOfRoutes(t *testing.T) {
 		rc.VirtualHosts = append(rc.VirtualHosts, h)
 	}
 	for _, c := range []struct{ key, anchor, word string }{{"rp", "routes", "prefix /"}, {"fp", "findings", "about m"}} {
-		seen, query, pages := map[string]int{}, "?", 0
+		seen, query, pages := map[string]int{}, "?view="+c.anchor, 0
 		severity := 0
 		for query != "" {
 			page, body := load(t, s, query)
@@ -250,6 +256,9 @@ func TestThousandsOfRoutes(t *testing.T) {
 				t.Errorf("%s is shown %d times", what, times)
 			}
 		}
+	}
+	if _, body := load(t, s, ""); len(body) > 100_000 || strings.Count(body, "<tr>") > 200 {
+		t.Errorf("the overview has %d bytes and %d rows", len(body), strings.Count(body, "<tr>"))
 	}
 	found, _ := load(t, s, "?q=M7-42&host=H7.example&rp=99&fp=no")
 	if got := text(found); strings.Count(got, "prefix /m7-42/") != 1 || strings.Contains(got, "prefix /m7-41/") || !strings.Contains(got, "about m7-42") || strings.Contains(got, "about m7-41") {
@@ -319,7 +328,7 @@ func TestPageExplainsUnroutedRequests(t *testing.T) {
 		{"no request", "url=ftp://x/", []string{"Invalid request:"}, []string{"Verdict"}},
 		{"no header", "url=http://shop.example.com/&headers=x-user", []string{"Invalid request:", `"x-user"`}, nil},
 		{"header", "url=http://shop.example.com/cart/&headers=x-a:+1%0D%0A%0D%0Ax-b:+2%0D%0A", []string{"Verdict: reaches {"}, nil},
-		{"object", "object=mapping/app/cart", []string{"Mapping/app/cart", "prefix /cart/ → forward to", "Generated configuration"}, []string{"This object generates no configuration"}},
+		{"object", "object=mapping/app/cart", []string{"Mapping/app/cart", "Route prefix /cart/", "cart.app:80", "Generated configuration"}, []string{"This object generates no configuration"}},
 		{"object that became nothing", "object=Mapping/app/pay", []string{"This object generates no configuration", `there is no TLSContext "missing"`}, nil},
 		{"no object", "object=Mapping/app/nobody", []string{"Object not found"}, nil},
 	} {
@@ -349,11 +358,11 @@ func TestPageExplainsUnroutedRequests(t *testing.T) {
 
 // TestBeforeTheFirstCompile: the page is there from the start.
 func TestBeforeTheFirstCompile(t *testing.T) {
-	page, _ := load(t, State{Why: "waiting for the first configuration", Process: "waiting"}, "?url=http://x/&object=Mapping/a/b&q=x")
-	for _, want := range []string{"not ready", "waiting for the first configuration", "none yet", "Nothing has been compiled yet.", "No Envoy is connected."} {
-		if !strings.Contains(text(page), want) {
-			t.Errorf("%q is missing from the page: %s", want, text(page))
-		}
+	s := State{Why: "waiting for the first configuration", Process: "waiting"}
+	expectText(t, s, "?url=http://x/&q=x", "not ready", s.Why, "none yet", "Nothing has been compiled yet.", "No Envoy is connected.")
+	expectText(t, s, "?object=Mapping/a/b", "Nothing has been compiled yet.")
+	for name := range sections {
+		expectText(t, s, "?view="+name, "Overview")
 	}
 }
 

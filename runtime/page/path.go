@@ -48,10 +48,7 @@ func requestPath(p *ir.Program, t *simulator.Trace, o *simulator.Outcome) (path 
 		return failAt("Route")
 	}
 	chain := first(listener.Chains, func(c *ir.FilterChain) bool { return c.Name == t.Chain.Name })
-	checks := hop{Title: guardsTitle, Lines: guardNames(ir.GuardsOf(chain, o.Matched))}
-	if len(checks.Lines) == 0 {
-		checks.Note = "none"
-	}
+	checks := guardsHop(guardNames(ir.GuardsOf(chain, o.Matched)))
 	path = append(path, checks, hop{Title: "Route", Lines: []string{o.Match}, Sources: sources(o.Origins)})
 	switch o.Kind {
 	case simulator.Redirected, simulator.Answered:
@@ -68,6 +65,13 @@ func requestPath(p *ir.Program, t *simulator.Trace, o *simulator.Outcome) (path 
 		return append(path, backends)
 	}
 	return failAt("Response")
+}
+
+func guardsHop(names []string) hop {
+	if len(names) == 0 {
+		return hop{Title: guardsTitle, Note: "none"}
+	}
+	return hop{Title: guardsTitle, Lines: names}
 }
 
 // markFailures marks the hops whose failure the trace alone does not show.

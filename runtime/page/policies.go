@@ -6,16 +6,20 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/grid"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/listset"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
-// summaryPolicies keeps the summary on the first screen.
-const violationsShown, summaryPolicies = 5, 8
+// violationsShown bounds the violations in a policy's row. The overview has only the first.
+const violationsShown = 5
 
 // policyRow is a policy with its first violations, and the number of further ones.
 type policyRow struct {
 	Policy
+	OnDeny     string
 	Violations []finding
 	More       int
 	// Bar has a segment for each outcome that has objects. Without any, Idle is the policy's state, and WhyIdle the reason.
@@ -24,6 +28,8 @@ type policyRow struct {
 	// IsOff means that the policy checks no object of any tenant.
 	IsOff   bool
 	failing int
+	// messages has the policy's diagnostics for each object.
+	messages map[snapshot.Ref][]string
 }
 
 // segment is the part of a bar for one outcome. Start and Width are percentages.
@@ -33,24 +39,38 @@ type segment struct {
 	Start, Width int
 }
 
-var outcomeNames = map[coverage.Outcome]string{coverage.Passing: "passing", coverage.Failing: "failing", coverage.Waived: "waived"}
+var outcomeNames = map[coverage.Outcome]string{
+	coverage.Passing: grid.Passing, coverage.Failing: grid.Failing, coverage.Skipped: grid.Skipped, coverage.Waived: grid.Waived,
+}
 
 // policyRows lists the policies of the platform and of the selected tenants, the most urgent first.
-func policyRows(s *State, tenant tenantFilter, diagnostics []snapshot.Diagnostic) (out []policyRow) {
+func (v *view) policyRows(diagnostics []snapshot.Diagnostic) (out []policyRow) {
+	onDeny := map[string]string{}
+	for _, p := range cmp.Or(v.Coverage.Set, &engine.Set{}).Policies {
+		onDeny[p.ID] = p.Spec.OnDeny
+	}
 	byPolicy := map[string][]snapshot.Diagnostic{}
 	for _, d := range diagnostics {
 		if d.Policy != "" && d.Object.Name != "" {
 			byPolicy[d.Policy] = append(byPolicy[d.Policy], d)
 		}
 	}
-	for _, p := range s.Policies {
-		if tenant.name != "" && p.Tenant != "" && p.Tenant != tenant.name {
+	for _, p := range v.Policies {
+		if v.Tenant != "" && p.Tenant != "" && p.Tenant != v.Tenant {
 			continue
 		}
 		all := byPolicy[p.ID]
-		shown := min(len(all), violationsShown)
-		row := policyRow{Policy: p, Violations: rows(all[:shown]), More: len(all) - shown}
-		row.setCoverage(s.Coverage.Policies[p.ID], tenant)
+		row := policyRow{Policy: p, OnDeny: cmp.Or(onDeny[p.ID], "remove"), messages: map[snapshot.Ref][]string{}}
+		row.Enforcement = cmp.Or(p.Enforcement, "deny")
+		row.Violations = rows(head(all, violationsShown))
+		if v.View == "" {
+			row.Violations = head(row.Violations, 1)
+		}
+		row.More = len(all) - len(row.Violations)
+		for _, d := range all {
+			row.messages[d.Object] = listset.Union(row.messages[d.Object], d.Message)
+		}
+		row.setCoverage(v.Coverage.Policies[p.ID], v.tenant)
 		out = append(out, row)
 	}
 	slices.SortStableFunc(out, func(a, b policyRow) int { return cmp.Or(a.rank()-b.rank(), b.failing-a.failing) })
@@ -92,7 +112,7 @@ func (r *policyRow) setCoverage(covered *coverage.Policy, tenant tenantFilter) {
 
 func (r *policyRow) setBar(covered *coverage.Policy, tenant tenantFilter) {
 	total := 0
-	for _, outcome := range []coverage.Outcome{coverage.Passing, coverage.Failing, coverage.Waived} {
+	for _, outcome := range []coverage.Outcome{coverage.Passing, coverage.Failing, coverage.Skipped, coverage.Waived} {
 		objects := slices.DeleteFunc(slices.Clone(covered.Objects[outcome]), func(o *coverage.Object) bool { return !tenant.selects(o.Ref) })
 		if len(objects) == 0 {
 			continue
@@ -117,32 +137,56 @@ func (r *policyRow) setBar(covered *coverage.Policy, tenant tenantFilter) {
 	}
 }
 
-// matchedObjects is one page of the objects behind a segment.
+// objects returns the objects that have a result.
+func (r *policyRow) objects(result string) []*coverage.Object {
+	for _, s := range r.Bar {
+		if s.Name == result {
+			return s.Objects
+		}
+	}
+	return nil
+}
+
+// reasons explains the result of an object. The diagnostics of a generated object can be on its source.
+func (r *policyRow) reasons(o *coverage.Object) []string {
+	if o.Reason != "" {
+		return []string{o.Reason}
+	}
+	return listset.Union(r.messages[o.Ref], r.messages[o.Source]...)
+}
+
+// matchedObjects is one page of the objects behind a segment or a cell. Row is nil for an unknown policy.
 type matchedObjects struct {
-	Policy, Result string
-	Objects        []source
-	pager
+	Policy, Result, Namespace string
+	Row                       *policyRow
+	listing[matchedObject]
+}
+
+type matchedObject struct {
+	source
+	Reasons []string
 }
 
 // listMatched returns the objects that the query asks for, or nil if it names no policy.
-func listMatched(policies []policyRow, q url.Values) *matchedObjects {
-	m := &matchedObjects{Policy: q.Get("policy"), Result: cmp.Or(q.Get("result"), "failing")}
+func (v *view) listMatched(policies []policyRow) *matchedObjects {
+	q := v.query
+	m := &matchedObjects{Policy: q.Get("policy"), Result: cmp.Or(q.Get("result"), grid.Failing), Namespace: q.Get("namespace")}
 	if m.Policy == "" {
 		return nil
 	}
-	var objects []*coverage.Object
-	for _, p := range policies {
-		for _, s := range p.Bar {
-			if p.ID == m.Policy && s.Name == m.Result {
-				objects = s.Objects
-			}
+	i := slices.IndexFunc(policies, func(p policyRow) bool { return p.ID == m.Policy })
+	if i < 0 {
+		return m
+	}
+	m.Row = &policies[i]
+	objects := m.Row.objects(m.Result)
+	slices.SortFunc(objects, func(a, b *coverage.Object) int { return a.Ref.Compare(b.Ref) })
+	var all []matchedObject
+	for _, o := range objects {
+		if !q.Has("namespace") || v.tenant.team(o.Ref) == (grid.Team{Namespace: m.Namespace}) {
+			all = append(all, matchedObject{source{o.Ref.String(), objectLink(o.Source)}, m.Row.reasons(o)})
 		}
 	}
-	slices.SortFunc(objects, func(a, b *coverage.Object) int { return a.Ref.Compare(b.Ref) })
-	low, high, links := page(q, "mp", "matched", routesShown, len(objects))
-	m.pager = links
-	for _, o := range objects[low:high] {
-		m.Objects = append(m.Objects, source{o.Ref.String(), objectLink(o.Source)})
-	}
+	m.listing = cut(v, "matched", all)
 	return m
 }

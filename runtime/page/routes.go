@@ -3,22 +3,16 @@ package page
 import (
 	"cmp"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/routetable"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/listset"
 	"github.com/chancery-gateway/chancery/runtime/trace"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
-
-// routes is one page of them, in the order in which Envoy tries them, under the hosts that they belong to.
-type routes struct {
-	Hosts []host
-	pager
-}
 
 // unfoldedRoutes is the length of a list that is short enough to show its healthy hosts too.
 const unfoldedRoutes = 20
@@ -26,18 +20,22 @@ const unfoldedRoutes = 20
 // host is a host on all its ports, or the part of it that is on the page.
 type host struct {
 	*routetable.Host
-	Sources []source
+	Sources someLinks
 	// Own are the routes that Chancery adds, such as redirects to HTTPS.
 	Routes, Own   []route
 	Failing, Open bool
+	// More counts the routes that the overview omits.
+	More int
 }
 
 type route struct {
 	// Position counts from 1 within the host. Ports is nil if the route is on all ports of the host.
 	Position int
 	Ports    []routetable.Port
-	Match    string
-	Guards   []string
+	// Hosts is nil unless the route matches only some of the host's names.
+	Hosts  []string
+	Match  string
+	Guards []string
 	// Targets are where it forwards to; Action is what it does else.
 	Targets []target
 	Action  string
@@ -47,6 +45,7 @@ type route struct {
 // target is one cluster with its share of the requests.
 type target struct {
 	Share, Cluster, To string
+	counter            string
 }
 
 // place is a row of a host. A host without routes has one place with the position 0.
@@ -56,10 +55,23 @@ type place struct {
 	failing  bool
 }
 
+// isFailing reports whether a route has a problem. Chancery's own 403 rejects only the form of a request, such as another spelling
+// of a guarded path, so a healthy host has such routes too.
+func (v *view) isFailing(r *ir.Route) bool {
+	isClosed := r.Blocking() == ir.FailedClosed && !rejectsForm(r)
+	return isClosed || slices.ContainsFunc(r.Origins, v.Summary.isFailing)
+}
+
+func rejectsForm(r *ir.Route) bool {
+	return r.Direct != nil && slices.Contains([]ir.Reason{ir.ReasonAmbiguous, ir.ReasonClearText, ir.ReasonClientCA}, r.Direct.Reason)
+}
+
 // places returns the rows that pass the page's filters. The hosts with a failing route come first.
-func (v *view) places(hosts []*routetable.Host, objects *snapshot.Snapshot, tenant tenantFilter) []place {
+func (v *view) places(hosts []*routetable.Host, objects *snapshot.Snapshot) []place {
+	tenant := v.tenant
 	isFailing := func(row routetable.Row) bool {
-		return row.Route.Blocking() == ir.FailedClosed || slices.ContainsFunc(row.Route.Origins, v.Summary.isFailing)
+		isOfWholeHost := row.Route.Own || len(row.Route.Origins) == 0
+		return v.isFailing(row.Route) && (isOfWholeHost || tenant.selects(row.Route.Origins...))
 	}
 	kept := map[bool][]place{}
 	for _, h := range hosts {
@@ -80,30 +92,58 @@ func (v *view) places(hosts []*routetable.Host, objects *snapshot.Snapshot, tena
 	return append(kept[true], kept[false]...)
 }
 
-// findRoutes returns one page of the routes that pass the filters.
-func (v *view) findRoutes(tenant tenantFilter, q url.Values) (r routes) {
-	p, objects := v.Result.Program, cmp.Or(v.Result.Admitted, snapshot.Empty())
-	clusters := map[string]*ir.Cluster{}
-	for _, c := range p.Clusters {
-		clusters[c.Name] = c
-	}
-	kept := v.places(routetable.Hosts(p, rowKey(clusters)), objects, tenant)
-	low, high, pager := page(q, "rp", "routes", routesShown, len(kept))
-	r.pager = pager
-	unfold := v.Query != "" || v.Host != "" || len(kept) <= unfoldedRoutes
-	var last *routetable.Host
-	for _, k := range kept[low:high] {
-		if k.host != last {
-			last = k.host
-			origins := sources(routetable.WrittenOrigins(objects, k.host.Origins))
-			r.Hosts = append(r.Hosts, host{Host: k.host, Sources: origins, Failing: k.failing, Open: k.failing || unfold})
+// findRoutes returns the routes that pass the filters, in the order in which Envoy tries them, under their hosts. A page counts
+// routes, and the overview counts hosts.
+func (v *view) findRoutes() listing[host] {
+	objects := cmp.Or(v.Result.Admitted, snapshot.Empty())
+	kept := v.places(routetable.Hosts(v.Result.Program, rowKey(v.clusters)), objects)
+	if v.isPaged("routes") {
+		page := cut(v, "routes", kept)
+		hosts := listing[host]{pager: page.pager}
+		for _, places := range byHost(page.Rows) {
+			h := v.host(places, objects)
+			h.Open = h.Failing || v.Query+v.Host != "" || len(kept) <= unfoldedRoutes
+			hosts.Rows = append(hosts.Rows, h)
 		}
-		if k.position == 0 {
+		return hosts
+	}
+	first := cut(v, "routes", byHost(kept))
+	hosts := listing[host]{pager: first.pager}
+	for _, places := range first.Rows {
+		h := v.host(head(places, unfoldedRoutes), objects)
+		h.More = max(0, len(places)-unfoldedRoutes)
+		h.Open = len(kept) <= unfoldedRoutes
+		hosts.Rows = append(hosts.Rows, h)
+	}
+	return hosts
+}
+
+func byHost(places []place) (groups [][]place) {
+	for i, p := range places {
+		if i == 0 || p.host != places[i-1].host {
+			groups = append(groups, nil)
+		}
+		groups[len(groups)-1] = append(groups[len(groups)-1], p)
+	}
+	return groups
+}
+
+// host describes some places of one host.
+func (v *view) host(places []place, objects *snapshot.Snapshot) host {
+	h := host{Host: places[0].host, Failing: places[0].failing}
+	h.Sources = v.someLinks("routes", sources(routetable.WrittenOrigins(objects, h.Origins)))
+	for _, p := range places {
+		if p.position == 0 {
 			continue
 		}
-		h, row := &r.Hosts[len(r.Hosts)-1], k.host.Rows[k.position-1]
-		shown := describe(row.Route, clusters)
-		shown.Position, shown.Sources = k.position, sources(routetable.WrittenOrigins(objects, row.Route.Origins))
+		row := h.Rows[p.position-1]
+		shown := describe(row.Route, v.clusters)
+		shown.Position = p.position
+		shown.Match = v.describer.Match(&row.Route.Match)
+		if hosts := row.Route.Match.HostsOn(h.Domains); !slices.Equal(hosts, new(ir.Match).HostsOn(h.Domains)) {
+			shown.Hosts = listset.Union(nil, hosts...)
+		}
+		shown.Sources = sources(routetable.WrittenOrigins(objects, row.Route.Origins))
 		shown.Guards = guards(slices.Concat(row.Chains...), row.Route)
 		if len(row.Ports) < len(h.Ports) {
 			shown.Ports = row.Ports
@@ -114,7 +154,7 @@ func (v *view) findRoutes(tenant tenantFilter, q url.Values) (r routes) {
 			h.Routes = append(h.Routes, shown)
 		}
 	}
-	return r
+	return h
 }
 
 // rowKey returns the key for routetable.Hosts. It leaves out TLS, which the ports show.
@@ -134,7 +174,8 @@ func rowKey(clusters map[string]*ir.Cluster) func(*ir.Route, []*ir.FilterChain) 
 func isOwn(r *ir.Route) bool {
 	isProbe := strings.HasSuffix(r.Name, "_probe_mapping") // An object's name cannot have an underscore.
 	isAdded := r.Own || isProbe
-	return isAdded && r.Blocking() == ir.NotBlocked
+	isHarmless := r.Blocking() == ir.NotBlocked || r.Name == ir.AmbiguousRouteName
+	return isAdded && isHarmless
 }
 
 // texts are what a search looks at, without the cost of putting the route in words.
@@ -161,16 +202,25 @@ func describe(r *ir.Route, clusters map[string]*ir.Cluster) route {
 		out.Action = trace.Action(r)
 		return out
 	}
+	out.Targets = targets(r.Forward.Clusters, clusters)
+	return out
+}
+
+func targets(weighted []ir.WeightedCluster, clusters map[string]*ir.Cluster) (all []target) {
 	sum := 0.0
-	for _, c := range r.Forward.Clusters {
+	for _, c := range weighted {
 		sum += float64(c.Weight)
 	}
-	for _, c := range r.Forward.Clusters {
-		t := target{Cluster: c.Cluster, To: routetable.BackendName(clusters[c.Cluster])}
-		if len(r.Forward.Clusters) > 1 && sum > 0 {
+	for _, c := range weighted {
+		cluster := clusters[c.Cluster]
+		t := target{Cluster: c.Cluster, To: routetable.BackendName(cluster)}
+		if cluster != nil {
+			t.counter = cluster.ObservedName()
+		}
+		if len(weighted) > 1 && sum > 0 {
 			t.Share = fmt.Sprintf("%.4g%%", 100*float64(c.Weight)/sum)
 		}
-		out.Targets = append(out.Targets, t)
+		all = append(all, t)
 	}
-	return out
+	return all
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/chancery-gateway/chancery/translators"
 )
 
-// These bounds keep the summary on the first screen.
-const summaryTenants, summaryErrors, summaryRoutes = 10, 5, 20
+// These bounds keep the summary within two screens.
+const summaryPolicies, summaryErrors = 5, 3
 
 // routeState is what the gateway does with the requests of a route object.
 type routeState int
@@ -27,6 +27,8 @@ const (
 	numStates
 )
 
+var stateNames = [numStates]string{"served", "degraded", "denied", "closed", "inactive"}
+
 // routeCounts has the number of route objects in each state.
 type routeCounts struct {
 	Tenant  string
@@ -38,7 +40,7 @@ type routeCounts struct {
 // Served counts the routes that serve any requests.
 func (c *routeCounts) Served() int { return c.ByState[served] + c.ByState[degraded] }
 
-// Healthy counts the routes that serve all their requests.
+// Healthy counts the routes without a known problem.
 func (c *routeCounts) Healthy() int { return c.ByState[served] }
 
 func (c *routeCounts) add(state routeState) {
@@ -49,32 +51,75 @@ func (c *routeCounts) add(state routeState) {
 	}
 }
 
-// summary opens the page. Rows has the tenants that serve the smallest share of their routes, and More counts the others.
+// summary opens the page.
 type summary struct {
-	All  routeCounts
-	Rows []*routeCounts
-	More int
-	// Incidents fail or endanger requests now. MoreIncidents are folded.
-	Incidents, MoreIncidents []incidentRow
-	// Failing are the routes that are not fully served, with or without an incident. MoreFailing are folded.
-	Failing, MoreFailing []source
-	states               map[snapshot.Ref]routeState
+	All routeCounts
+	// Tenants starts with those that serve the smallest share of their routes.
+	Tenants listing[*routeCounts]
+	// Incidents fail or endanger requests now.
+	Incidents listing[incidentRow]
+	// Failing are the routes that are not fully served, with or without an incident.
+	Failing listing[source]
+	// Backends have returned 5xx in the period. RoutesWith5xx counts their routes.
+	Backends      listing[backendRow]
+	RoutesWith5xx int
+
+	// These include all tenants.
+	states    map[snapshot.Ref]routeState
+	backends  []serving.Backend
+	incidents []serving.Incident
+	tracker   *serving.Tracker
+}
+
+// stateOf returns the name of the worst state of the objects, or "" if none is a route of this installation.
+func (s *summary) stateOf(refs []snapshot.Ref) (name string) {
+	worst := served
+	for _, ref := range refs {
+		if state, isRoute := s.states[ref]; isRoute {
+			worst = max(worst, state)
+			name = stateNames[worst]
+		}
+	}
+	return name
+}
+
+// causes returns the reasons why a route object is not fully served.
+func (s *summary) causes(o *snapshot.Object) (messages []string) {
+	if s.states[o.Ref] == served {
+		return nil
+	}
+	problem := s.tracker.Problem(o)
+	if problem.Message != "" {
+		messages = append(messages, problem.Message)
+	}
+	if problem.Reason == serving.Closed || problem.Reason == serving.BackendNotFound { // Its incident has the same cause.
+		return messages
+	}
+	for _, x := range s.incidents {
+		if slices.Contains(x.Routes, o.Ref) {
+			messages = append(messages, x.Message)
+		}
+	}
+	return messages
 }
 
 // isFailing reports whether the object is a route that is not fully served. s may be nil.
 func (s *summary) isFailing(ref snapshot.Ref) bool { return s != nil && s.states[ref] != served }
 
-func summarize(gateway *State, filter tenantFilter) *summary {
-	states, incidents := routeStates(gateway)
-	s, byTenant := &summary{states: states}, map[string]*routeCounts{}
+func (v *view) summarize() *summary {
+	tracker := &serving.Tracker{Unredacted: true, Watched: v.hasAllServices}
+	tracker.Update(v.Result, v.Findings)
+	states, incidents := routeStates(&v.State, tracker)
+	s, byTenant := &summary{states: states, backends: tracker.Backends(), incidents: incidents, tracker: tracker}, map[string]*routeCounts{}
+	s.Incidents = cut(v, "incidents", v.incidentRows(incidents))
+	s.Backends, s.RoutesWith5xx = v.failingBackends(s)
 	var failing []snapshot.Ref
-	s.Incidents, s.MoreIncidents = incidentRows(incidents, filter)
 	for ref, state := range states {
-		s.All.add(state)
-		if !filter.selects(ref) {
+		if !v.tenant.selects(ref) {
 			continue
 		}
-		tenant := filter.owner(ref)
+		s.All.add(state)
+		tenant := v.tenant.owner(ref)
 		if byTenant[tenant] == nil {
 			byTenant[tenant] = &routeCounts{Tenant: tenant}
 		}
@@ -84,19 +129,17 @@ func summarize(gateway *State, filter tenantFilter) *summary {
 		}
 	}
 	slices.SortFunc(failing, snapshot.Ref.Compare)
-	shown := min(len(failing), summaryRoutes)
-	s.Failing, s.MoreFailing = sources(failing[:shown]), sources(failing[shown:])
+	s.Failing = cut(v, "failing", sources(failing))
 	rows := slices.SortedFunc(maps.Values(byTenant), func(a, b *routeCounts) int {
 		byServedShare := cmp.Compare(a.Served()*b.Total, b.Served()*a.Total)
 		return cmp.Or(byServedShare, cmp.Compare(b.Failing, a.Failing), cmp.Compare(a.Tenant, b.Tenant))
 	})
-	s.Rows = rows[:min(len(rows), summaryTenants)]
-	s.More = len(rows) - len(s.Rows)
+	s.Tenants = cut(v, "summary", rows)
 	return s
 }
 
 // routeStates returns the state of each route object of this installation, and their incidents.
-func routeStates(gateway *State) (map[snapshot.Ref]routeState, []serving.Incident) {
+func routeStates(gateway *State, tracker *serving.Tracker) (map[snapshot.Ref]routeState, []serving.Incident) {
 	r, diagnostics := gateway.Result, gateway.Findings
 	states := map[snapshot.Ref]routeState{}
 	reported, isDenied := map[snapshot.Ref]bool{}, map[snapshot.Ref]bool{}
@@ -115,8 +158,6 @@ func routeStates(gateway *State) (map[snapshot.Ref]routeState, []serving.Inciden
 			states[d.Object] = inactive
 		}
 	}
-	tracker := serving.Tracker{Unredacted: true, Watched: gateway.hasAllServices}
-	tracker.Update(r, diagnostics)
 	servesOrIsDenied := func(ref snapshot.Ref) bool { return tracker.Routed(ref) || isDenied[ref] }
 	objects := routeObjects(r, servesOrIsDenied)
 	for ref, o := range objects {

@@ -1,8 +1,11 @@
 package page
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/grid"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -27,6 +30,8 @@ func (f tenantFilter) owner(r snapshot.Ref) string {
 	return ""
 }
 
+func (f tenantFilter) team(r snapshot.Ref) grid.Team { return grid.TeamOf(f.owner(r), r.Namespace) }
+
 func (f tenantFilter) selects(origins ...snapshot.Ref) bool {
 	return f.name == "" || slices.ContainsFunc(origins, func(r snapshot.Ref) bool { return f.owner(r) == f.name })
 }
@@ -35,6 +40,27 @@ func (f tenantFilter) selects(origins ...snapshot.Ref) bool {
 type tenantRow struct {
 	*tenancy.Tenant
 	Objects, Errors, Warnings int
+}
+
+// addTenants lists the selected tenants. Those with the most errors come first.
+func (v *view) addTenants() {
+	v.AllTenants = v.tenant.rows(v.Result.Program, v.Findings)
+	v.Isolated = v.tenant.grants.Enforced()
+	selected := slices.DeleteFunc(slices.Clone(v.AllTenants), func(t *tenantRow) bool { return v.Tenant != "" && t.Name != v.Tenant })
+	slices.SortStableFunc(selected, func(a, b *tenantRow) int { return cmp.Or(b.Errors-a.Errors, b.Warnings-a.Warnings) })
+	v.Tenants = cut(v, "tenants", selected)
+}
+
+// Grants returns the tenant's hosts, paths and ports.
+func (t *tenantRow) Grants() []string {
+	all := slices.Clone(t.Hosts)
+	for _, p := range t.Paths {
+		all = append(all, p.Host+p.Prefix)
+	}
+	for _, port := range t.Ports {
+		all = append(all, fmt.Sprint("port ", port))
+	}
+	return all
 }
 
 func (f tenantFilter) rows(p *ir.Program, diagnostics []snapshot.Diagnostic) (out []*tenantRow) {

@@ -23,7 +23,13 @@ type Section struct {
 	On       []string `json:"on,omitempty"`
 	Listener bool     `json:"listener,omitempty"`
 	Settings []Line   `json:"settings"`
+
+	route  *ir.Route
+	chains []*ir.FilterChain
 }
+
+// Nodes returns one of the equal routes of a route's section, and their filter chains. The route is nil for TCP and UDP.
+func (s Section) Nodes() (*ir.Route, []*ir.FilterChain) { return s.route, s.chains }
 
 // Line is a Setting with its source.
 type Line struct {
@@ -84,6 +90,7 @@ func (l *sectionList) add(s Section) {
 		if slices.Equal(known.On, s.On) || slices.Equal(known.Hosts, s.Hosts) {
 			known.Hosts = listset.Union(known.Hosts, s.Hosts...)
 			known.On = listset.Union(known.On, s.On...)
+			known.chains = append(known.chains, s.chains...)
 			return
 		}
 	}
@@ -102,6 +109,7 @@ func (d *Describer) sections(selects func([]ir.Origin) bool) []Section {
 			found := d.routesOf(l, chain, selects, lines)
 			for _, s := range found {
 				s.On = on
+				s.chains = []*ir.FilterChain{chain}
 				own.add(s)
 			}
 			if len(found) > 0 || selects(slices.Concat(l.Origins, chain.Origins)) {
@@ -140,7 +148,7 @@ func (d *Describer) routesOf(l *ir.Listener, chain *ir.FilterChain, selects func
 				lines[r] = d.Lines(d.Route(r))
 			}
 			hosts := listset.Union(nil, r.Match.HostsOn(host.Domains)...)
-			found = append(found, Section{Object: d.written(first(r.Origins)), Hosts: hosts, Match: d.Match(&r.Match), Settings: lines[r]})
+			found = append(found, Section{Object: d.written(first(r.Origins)), Hosts: hosts, Match: d.Match(&r.Match), Settings: lines[r], route: r})
 		}
 	}
 	return found

@@ -1,0 +1,105 @@
+package page
+
+import (
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// site is the state of a listener, the host shop.test and more manifests.
+func site(t *testing.T, manifests ...string) State {
+	return compiled(t, strings.Join(append(manifests,
+		objecttest.Manifest("Listener", "app/l", "port: 8080, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}"),
+		objecttest.Manifest("Host", "app/shop", "hostname: shop.test, requestPolicy: {insecure: {action: Route}}")), "\n---\n"))
+}
+
+func mapping(id, spec string) string {
+	return objecttest.Manifest("Mapping", id, "hostname: shop.test, "+spec)
+}
+
+func TestQuerySelectsTheView(t *testing.T) {
+	t.Parallel()
+	for query, want := range map[string]string{
+		"": "", "tenant=a&q=b&host=c&url=d": "", "view=unknown": "", "view=object": "", "view=grid": "grid", "view=routes&object=a/b": "object",
+		"policy=a&result=failing": "matched", "rp=2": "routes", "fp=2": "findings", "rp=2&fp=2": "",
+	} {
+		q, err := url.ParseQuery(query)
+		if got := viewOf(q); got != want || err != nil {
+			t.Errorf("%s: got %q, want %q (error %v)", query, got, want, err)
+		}
+	}
+}
+
+func TestBackendsWith5xxResponses(t *testing.T) {
+	t.Parallel()
+	s := site(t, mapping("app/cart", "prefix: /cart/, service: cart, stats_name: cart"),
+		mapping("other/cart", "prefix: /other/, service: cart, stats_name: cart"),
+		mapping("app/pay", "prefix: /pay/, service: pay"), mapping("app/web", "prefix: /, service: web"))
+	expectText(t, s, "", "has no running Envoy", "guide on metrics", "!No backend has returned 5xx")
+	expectText(t, withCounters(t, s, ""), "", "No backend has returned 5xx: Envoy of pod-1")
+	s = withCounters(t, s, "cluster.cart.upstream_rq_5xx: 2\ncluster.cart.upstream_rq_completed: 8\ncluster.pay_app.upstream_rq_5xx: 30\n"+
+		"cluster.pay_app.upstream_rq_completed: 30\ncluster.web_app.upstream_rq_completed: 5\n")
+	expectText(t, s, "", "3 with a failing backend", "Envoy of pod-1, from Envoy's start to 00:01:00 UTC",
+		"pay.app:80 30 of 30 Mapping/app/pay cart.app:80, cart.other:80 2 of 8 Mapping/app/cart", "!0 of 5")
+	expectText(t, s, "?object=Mapping/app/cart", "cart.app:80 counted together with cart.other:80 2 of 8", "cart.app:80: 5xx in 2 of 8 responses")
+	expectText(t, s, "?object=Mapping/app/web", "web.app:80 0 of 5", "!5xx in")
+}
+
+func TestRouteViewHasThePathAndTheSources(t *testing.T) {
+	t.Parallel()
+	s := site(t, mapping("app/cart", "prefix: /cart/, service: cart, timeout_ms: 9000"),
+		objecttest.Manifest("TCPMapping", "app/db", "port: 5432, service: 'db:5432'"))
+	expectText(t, s, "?object=Mapping/app/cart", "Mapping/app/cart served", "Listener Listener/app/l port 8080 Host shop.test Guards none Route prefix /cart/ Backends cart.app:80",
+		"timeouts.request 9s spec.timeout_ms", "!is not in the input", "!cluster", "!virtual host", "!filter chain")
+	expectText(t, s, "?object=TCPMapping/app/db", "port 5432 Host any Guards none Route all connections Backends db.app:5432")
+	expectText(t, s, "?object=Host/app/shop", "Generated configuration", "virtual host")
+}
+
+func TestPageHidesValuesThatCanBeCredentials(t *testing.T) {
+	t.Parallel()
+	s := site(t, mapping("app/beta", "prefix: /, service: beta, headers: {x-key: SECRET1}, query_parameters: {key: SECRET2}"),
+		mapping("app/web", "prefix: /, service: web, add_request_headers: {authorization: {value: SECRET3}}, add_response_headers: {set-cookie: {value: SECRET4}}"))
+	header := ir.IdentityCondition{Name: "x-admin", Values: []string{"SECRET5"}}
+	var web *ir.Route
+	for _, r := range s.Result.Program.RouteConfigs[0].VirtualHosts[0].Routes {
+		if r.Forward != nil && len(r.Origins) > 0 && r.Origins[0].Name == "web" {
+			web = r
+			r.Features = []*ir.Feature{{Authorization: &ir.Authorization{Deny: []ir.AuthorizationRule{{Headers: []ir.IdentityCondition{header}}}}}}
+		}
+	}
+	for query, shown := range map[string]string{
+		"": "x-key", "?view=routes": "x-admin", "?url=shop.test:8080/&headers=host:shop.test": "authorization: (hidden)",
+		"?object=Mapping/app/beta": "x-key", "?object=Mapping/app/web": "set-cookie", "?object=Host/app/shop": "shop.test",
+	} {
+		if _, body := load(t, s, query); strings.Contains(body, "SECRET") || !strings.Contains(body, shown) {
+			t.Errorf("%s has a secret, or lacks %q:\n%s", query, shown, body[strings.Index(body, "<main"):])
+		}
+	}
+	if got := web.RequestHeaders.Add[0].Value; got != "SECRET3" {
+		t.Errorf("the page has changed the served header to %q", got)
+	}
+}
+
+func TestHostIsAProblemOnlyIfARouteHasOne(t *testing.T) {
+	t.Parallel()
+	for reason, want := range map[ir.Reason]string{ir.ReasonAmbiguous: "!clear text problem", ir.ReasonFailClosed: "clear text problem"} {
+		s := site(t, mapping("app/web", "prefix: /, service: web"))
+		h := s.Result.Program.RouteConfigs[0].VirtualHosts[0]
+		h.Routes = append(h.Routes, (&ir.Route{Match: ir.Match{PathKind: ir.PathPrefix, Path: "/admin"}}).Closed(403, true).Because(reason))
+		expectText(t, s, "", want)
+	}
+}
+
+func TestExplainedRequestHasTheDenialOfARemovedRoute(t *testing.T) {
+	t.Parallel()
+	s := site(t)
+	denied := objecttest.Decode(t, mapping("app/cart", "prefix: /cart/, service: cart"))
+	s.Result.Snapshot = s.Result.Snapshot.Derive([]*snapshot.Object{denied}, nil, nil)
+	s.Findings = []snapshot.Diagnostic{denied.About(snapshot.Error, testCode, "spec", "too slow", "")}
+	expectText(t, s, "?url=shop.test/cart/", "Verdict: status 404", "Problem: Mapping/app/cart: no request is served: spec: too slow")
+	expectText(t, s, "?url=shop.test/&client=nowhere", `Invalid request: client address "nowhere"`)
+}
