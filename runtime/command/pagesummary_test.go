@@ -85,7 +85,7 @@ func TestPageWith300RoutesStaysShort(t *testing.T) {
 			{"#failing a", "e.checkVisibility() && e.getBoundingClientRect().bottom < 3 * innerHeight", "10"},
 			{".host", "e.innerText.includes('problem')", "5"},
 			{".host > summary", "e.innerText.startsWith('team-59.test')", "1"},
-			{".host td", "e.textContent.includes('/r298/')", "1"},
+			{".host > table td", "e.textContent.includes('/r298/')", "1"},
 			{".host td", "e.checkVisibility() && e.innerText.includes('check_ready')", "0"},
 			{"html, .scroll", "e.scrollWidth > e.clientWidth", "0"},
 			{"html", "e.scrollHeight < 6 * innerHeight", "1"},

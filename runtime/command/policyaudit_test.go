@@ -69,14 +69,14 @@ func TestAuditReportInBrowser(t *testing.T) {
 		b.Call("Page.navigate", `{"url": "file://%s?width=%d"}`, file, width)
 		b.WaitFor(fmt.Sprint("width=", width))
 		for script, want := range map[string]string{
-			`total.innerText.replace(/\s+/g, " ")`:                                                                                                      "3 fail 4 skipped 2 waived 5 pass",
-			`results.innerText.includes("<img src=x>")`:                                                                                                 "true",
-			`document.querySelectorAll("[src], [href]:not([href^='#']), script").length`:                                                                "0",
-			`grid.querySelector("tbody tr").innerText.replace(/\s+/g, " ").trim()`:                                                                      "books 1 failing 1 failing",
-			`[...grid.querySelectorAll("a")].every(a => document.querySelector(a.hash).rows.length == parseInt(a.innerText))`:                           "true",
-			`{ const a = grid.querySelector("a"); a.click(); document.querySelector(a.hash).checkVisibility() }`:                                        "true",
-			`document.documentElement.scrollWidth > innerWidth`:                                                                                         "false",
-			`Math.round(policies.querySelector(".pass").getBoundingClientRect().width / policies.querySelector(".fail").getBoundingClientRect().width)`: "4",
+			`total.innerText.replace(/\s+/g, " ")`:                                                                                              "3 fail 4 skipped 2 waived 5 pass",
+			`results.innerText.includes("<img src=x>")`:                                                                                         "true",
+			`document.querySelectorAll("[src], [href]:not([href^='#']), script").length`:                                                        "0",
+			`grid.querySelector("tbody tr").innerText.replace(/\s+/g, " ").trim()`:                                                              "books 1 failing 1 failing",
+			`[...grid.querySelectorAll("a")].every(a => document.querySelector(a.hash).rows.length == parseInt(a.innerText))`:                   "true",
+			`{ const a = grid.querySelector("a"); a.click(); document.querySelector(a.hash).checkVisibility() }`:                                "true",
+			`document.documentElement.scrollWidth > innerWidth`:                                                                                 "false",
+			`Math.round(policies.querySelector("tr:last-child .pass").offsetWidth / policies.querySelector("tr:last-child .fail").offsetWidth)`: "4",
 		} {
 			if got := b.Eval(script); got != want {
 				t.Errorf("at %d pixels, %s is %s, want %s", width, script, got, want)
