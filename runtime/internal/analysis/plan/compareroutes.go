@@ -200,7 +200,7 @@ func (c *comparer) compareReach(ref snapshot.Ref, o *movedObject) {
 			c.groupOf(d, source, false).add(c.now.written(ref), "")
 		}
 	}
-	record(setDifference("listeners", portsOf(o.old), portsOf(o.now)))
+	record(setDifference("listeners", c.old.portsOf(o.old), c.now.portsOf(o.now)))
 	if len(o.old) == 0 || len(o.now) == 0 {
 		return
 	}
@@ -214,14 +214,18 @@ func setDifference(field string, old, now textSet) difference {
 	return d
 }
 
-func portsOf(placements []*placement) textSet {
+func (d *Describer) portsOf(placements []*placement) textSet {
 	ports := textSet{}
 	for _, p := range placements {
-		port := fmt.Sprint("port ", p.listener.Port)
-		if p.listener.Service != "" { // The Gateway has its own ports.
-			port += " of " + first(p.listener.Origins).String()
+		owner := first(p.listener.Origins)
+		switch o := d.object(owner); {
+		case o != nil && o.Assumed: // Its ports are assumed too.
+			ports.add(owner.String() + " (assumed)")
+		case p.listener.Service != "": // The Gateway has its own ports.
+			ports.add(fmt.Sprintf("port %d of %s", p.listener.Port, owner))
+		default:
+			ports.add(fmt.Sprint("port ", p.listener.Port))
 		}
-		ports.add(port)
 	}
 	return ports
 }
