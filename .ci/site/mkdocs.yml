@@ -9,14 +9,16 @@ theme:
   features: [content.code.copy, navigation.sections, navigation.tabs, search.highlight]
 extra_css: [site.css]
 # The theme downloads Mermaid from a CDN unless the page has loaded it.
-extra_javascript: [mermaid/dist/mermaid.tiny.js]
+extra_javascript: [mermaid/dist/mermaid.tiny.js, site.js]
 markdown_extensions:
   - tables
   - toc:
       permalink: true
       # The same anchors as on GitHub.
       slugify: !!python/object/apply:pymdownx.slugs.slugify {kwds: {case: lower}}
-  - pymdownx.highlight
+  - pymdownx.highlight:
+      # site.js finds the console blocks by this class.
+      pygments_lang_class: true
   - pymdownx.superfences:
       custom_fences:
         - {name: mermaid, class: mermaid, format: !!python/name:pymdownx.superfences.fence_code_format ""}

@@ -71,7 +71,8 @@ def main(out, mermaid):
             staged.write_text(with_site_links(file, repository), encoding="utf-8")
         else:
             shutil.copy(file, staged)
-    shutil.copy(HERE / "site.css", out / "docs")
+    for asset in ("site.css", "site.js"):
+        shutil.copy(HERE / asset, out / "docs")
     shutil.copytree(mermaid, out / "docs/mermaid", ignore=shutil.ignore_patterns("*.md"))
     (out / "mkdocs.yml").write_text(settings + yaml.safe_dump({"nav": navigation()}), encoding="utf-8")
 
