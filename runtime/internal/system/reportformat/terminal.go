@@ -67,10 +67,12 @@ func cutLine(line string) (head, rest string) {
 	if strings.TrimSpace(line[end:]) == "" {
 		return line[:end] + strings.TrimLeft(line[end:], " "), ""
 	}
-	// The last cell of a table's row is easier to read in one piece.
+	// The last cell of a table's row is easier to read from the start of a line.
 	if gap := strings.LastIndex(line[:end], "  "); gap > indentOf(line) {
 		cell := strings.TrimSpace(line[gap:])
-		if endOfColumns(cell, Width-indentOf(line)-hangingIndent) == len(cell) {
+		fitsNextLine := endOfColumns(cell, Width-indentOf(line)-hangingIndent) == len(cell)
+		followsShortLabel := gap < Width/4
+		if fitsNextLine || !followsShortLabel {
 			end = gap
 		}
 	}
