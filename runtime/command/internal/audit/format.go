@@ -33,7 +33,7 @@ func (r *Report) Write(w io.Writer, format string, o report.Options) error {
 	case "html":
 		return r.writeHTML(w)
 	}
-	return r.writeText(w)
+	return r.writeText(w, o.Colour)
 }
 
 // String returns the counts, as in "1 fail, 0 skipped, 0 waived, 7 pass".
@@ -41,7 +41,7 @@ func (t totals) String() string {
 	return fmt.Sprintf("%d fail, %d skipped, %d waived, %d pass", t[fail], t[skipped], t[waived], t[pass])
 }
 
-func (r *Report) writeText(w io.Writer) error {
+func (r *Report) writeText(w io.Writer, colored bool) error {
 	var exceptions [][]string
 	for _, x := range r.Exceptions {
 		if x.TargetMissing {
@@ -50,8 +50,8 @@ func (r *Report) writeText(w io.Writer) error {
 		exceptions = append(exceptions, []string{x.Name, x.State, x.Policy, x.Target, x.Owner, x.Expires, x.Scope})
 	}
 	parts := []string{
-		report.Count(len(r.Policies), "policy") + ": " + r.Total.String() + "\n",
-		countTable("POLICY", r.Policies), countTable("TENANT", r.Tenants), r.resultTable(),
+		report.Count(len(r.Policies), "policy") + ": " + r.Total.color().Paint(r.Total.String(), colored) + "\n",
+		countTable("POLICY", r.Policies), countTable("TENANT", r.Tenants), paintResults(r.resultTable(), colored),
 		reportformat.Table("EXCEPTION STATE POLICY TARGET OWNER EXPIRES SCOPE", exceptions),
 	}
 	_, err := io.WriteString(w, strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "\n"))
