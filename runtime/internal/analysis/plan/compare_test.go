@@ -82,6 +82,8 @@ func TestCompareExplainsAnEdit(t *testing.T) {
 		"removed guard with an exemption": {own("externalAuth: {failOpen: true, http: {url: 'https://auth.test'}}"), sampleRoute(""), []string{atRoot,
 			"externalAuth.http.url: https://auth.test -> (unset), was " + byPolicy + "externalAuth.http.url",
 			"externalAuth.http.timeout: 5s -> (unset), was " + byPolicy + "externalAuth.http",
+			"externalAuth.forwardAuth: true -> (unset), was " + byPolicy + "externalAuth",
+			"externalAuth.requestHeaders: cookie -> (unset), was " + byPolicy + "externalAuth",
 			"externalAuth.failOpen: true -> (unset), was " + byPolicy + "externalAuth.failOpen"}},
 		"TCP backend": {stream("web"), stream("canary"), []string{"TCPMapping/default/r", "backendRefs: removes web:80; adds canary:80, from TCPMapping/default/r spec.service"}},
 	} {
