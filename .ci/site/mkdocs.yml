@@ -16,9 +16,7 @@ markdown_extensions:
       permalink: true
       # The same anchors as on GitHub.
       slugify: !!python/object/apply:pymdownx.slugs.slugify {kwds: {case: lower}}
-  - pymdownx.highlight:
-      # site.js finds the console blocks by this class.
-      pygments_lang_class: true
+  - pymdownx.highlight
   - pymdownx.superfences:
       custom_fences:
         - {name: mermaid, class: mermaid, format: !!python/name:pymdownx.superfences.fence_code_format ""}

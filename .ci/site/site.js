@@ -1,6 +1,8 @@
-// The copy button of a console block copies only its commands, without prompts and output. The theme reads data-copy.
-for (const block of document.querySelectorAll(".language-console")) {
+// The copy button of a block with prompts copies only its commands. The theme reads them from data-copy.
+for (const code of document.querySelectorAll(".highlight code")) {
   // A backslash continues a command on the next line.
-  const commands = block.querySelector("code").textContent.matchAll(/^\$ ((?:.*\\\n)*.*)/gm);
-  block.dataset.copy = Array.from(commands, (match) => match[1]).join("\n");
+  const commands = Array.from(code.textContent.matchAll(/^\$ ((?:.*\\\n)*.*)/gm), (match) => match[1]);
+  if (commands.length > 0) {
+    code.dataset.copy = commands.join("\n");
+  }
 }
