@@ -18,7 +18,8 @@ import (
 func TestStabilityPageNamesExistingTests(t *testing.T) {
 	t.Parallel()
 	files := textFiles(t, os.DirFS(".."))
-	missing := regexp.MustCompile(`\bTest[A-Z]\w+`).FindAllString(string(files["docs/reference/stability.md"]), -1)
+	_, checks, _ := strings.Cut(string(files[".github/CONTRIBUTING.md"]), "\n## Checks of stability\n")
+	missing := regexp.MustCompile(`\bTest[A-Z]\w+`).FindAllString(checks, -1)
 	if len(missing) == 0 {
 		t.Fatal("the page names no test")
 	}
@@ -28,7 +29,7 @@ func TestStabilityPageNamesExistingTests(t *testing.T) {
 		}
 	}
 	if len(missing) > 0 {
-		t.Errorf("docs/reference/stability.md names %q, which do not exist", missing)
+		t.Errorf(".github/CONTRIBUTING.md names %q, which do not exist", missing)
 	}
 }
 
