@@ -33,7 +33,7 @@ func TestInvalidClientSettingsAreRejected(t *testing.T) {
 		"ports: {443: {minTLSVersion: 1.3}}", "trustedHops: 1, ports: {443: {trustedProxies: [10.0.0.1]}}", "listeners: {typo: {}}",
 		"listeners: {https: {proxyProtocol: true}}", "proxyProtocol: true, listeners: {https: {http3: true}}", requireCA,
 		"listeners: {https: {clientValidation: null}}", "listeners: {https: {clientValidation: {}}}",
-		"listeners: {https: {clientValidation: {caCertificateRefs: [{kind: Secret, name: ca}], subjectAltNames: [a]}}}"} {
+		"listeners: {https: {clientValidation: {caCertificateRefs: [{kind: Secret, name: ca}], spkiHashes: [a]}}}"} {
 		if r := compileAsInstalled(t, gatewayWithClients(port443, settings)); !reportsCode(r, "CH-GATEWAY-021") {
 			t.Errorf("%s: got %v", settings, r.Diagnostics)
 		}

@@ -122,7 +122,7 @@ func (c *clientSettings) complete(changed string) (err error) {
 	c.RejectUnderscores, c.DropUnderscores = c.underscores == "Reject", c.underscores == "Drop"
 	c.Limits = c.limits.key()
 	c.TrustedProxies, err = proxies.Parse(c.ranges, c.header)
-	return cmp.Or(err, c.limits.check(), c.checkProtocols())
+	return cmp.Or(err, c.limits.check(), c.checkProtocols(), c.validation.checkNames())
 }
 
 func (c *clientSettings) checkProtocols() error {

@@ -5,6 +5,9 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -12,6 +15,7 @@ import (
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 )
 
 // This file selects the client settings of single ports and listeners. A port's override the Gateway's, and a listener's its port's.
@@ -53,12 +57,60 @@ func (g *gatewayPlan) settingsOf(l *listenerPlan) *clientSettings {
 	return g.client.ofPort(l.spec.Port)
 }
 
-const validationSyntax = "{caCertificateRefs: [{kind: ConfigMap or Secret, name: NAME}]}, optionally with the mode AllowValidOnly or AllowInsecureFallback"
+const validationSyntax = "{caCertificateRefs: [{kind: ConfigMap or Secret, name: NAME}]}, optionally with the mode AllowValidOnly or AllowInsecureFallback" +
+	" and a list of subjectAltNames"
 
 // listenerValidation is the setting clientValidation.
-type listenerValidation struct{ gw.FrontendTLSValidation }
+type listenerValidation struct {
+	gw.FrontendTLSValidation
+	SubjectAltNames certificateNames `json:"subjectAltNames"`
+}
 
-// UnmarshalYAML rejects unknown fields, which may be further checks such as subjectAltNames.
+// certificateNames is sorted, so that another order drains no connection. It is nil only if the field is absent.
+type certificateNames []string
+
+// UnmarshalJSON reads null, which a template leaves behind for an empty list, as that list.
+func (n *certificateNames) UnmarshalJSON(text []byte) error {
+	var names []string
+	if err := json.Unmarshal(text, &names); err != nil {
+		return err
+	}
+	slices.Sort(names)
+	*n = append(certificateNames{}, slices.Compact(names)...)
+	return nil
+}
+
+// checkNames rejects the names that Envoy would ignore, or that no certificate can have. v may be nil.
+func (v *listenerValidation) checkNames() error {
+	switch {
+	case v == nil || v.SubjectAltNames == nil:
+		return nil
+	case len(v.SubjectAltNames) == 0:
+		return errors.New("clientValidation.subjectAltNames is empty; list a name, or remove the field to admit every certificate of the CAs")
+	case v.Mode == gw.AllowInsecureFallback:
+		return errors.New("clientValidation.subjectAltNames needs the mode AllowValidOnly, because AllowInsecureFallback admits every client")
+	}
+	for _, name := range v.SubjectAltNames {
+		if !isCertificateName(name) {
+			return fmt.Errorf("%q in clientValidation.subjectAltNames must be a DNS name, a URI or an IP address, without a wildcard", name)
+		}
+	}
+	return nil
+}
+
+// certificateURI matches a scheme followed by printable ASCII. Envoy compares a "*" literally.
+var certificateURI = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9+.-]*:[!-)+-~]+$`)
+
+// opensslPrefix matches the type that OpenSSL prints before a name. With it, a DNS name would look like a URI.
+var opensslPrefix = regexp.MustCompile(`(?i)^(DNS|URI|IP|email):`)
+
+func isCertificateName(name string) bool {
+	_, err := netip.ParseAddr(name)
+	isURI := certificateURI.MatchString(name) && !opensslPrefix.MatchString(name)
+	return err == nil || isURI || httptext.CheckHostname(name) == nil
+}
+
+// UnmarshalYAML rejects unknown fields, which may be further checks such as certificate hashes.
 func (v *listenerValidation) UnmarshalYAML(node *yaml.Node) error {
 	var fields map[string]any
 	if err := node.Decode(&fields); err != nil {

@@ -83,6 +83,9 @@ func (t *translation) applyClientValidation(g *gatewayPlan, s *section, f *ir.Se
 	tls.Validation = secret.Name
 	tls.RequireClientCertificate = config.Mode != gw.AllowInsecureFallback
 	tls.AcceptUntrusted = config.Mode == gw.AllowInsecureFallback
+	if own := g.settingsOf(s.plan).validation; own != nil {
+		tls.VerifySAN = own.SubjectAltNames
+	}
 }
 
 func caRef(gateway *snapshot.Object, ref gw.ObjectReference) snapshot.Ref {

@@ -155,6 +155,9 @@ type DownstreamTLS struct {
 	Validation string `json:"validation,omitempty"`
 	// RequireClientCertificate rejects clients without a certificate.
 	RequireClientCertificate bool `json:"requireClientCertificate,omitempty"`
+	// VerifySAN, if not empty, admits only the certificates with one of these DNS names, URIs or IP addresses; sorted.
+	// It needs Validation, and excludes AcceptUntrusted.
+	VerifySAN []string `json:"verifySan,omitempty"`
 	// AcceptUntrusted also accepts clients whose certificate fails verification against Validation.
 	AcceptUntrusted bool      `json:"acceptUntrusted,omitempty"`
 	Params          TLSParams `json:"params,omitzero"`

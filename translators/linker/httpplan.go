@@ -40,7 +40,11 @@ func tlsSettings(t *ir.DownstreamTLS) string {
 	if t.Validation == "" && !t.RequireClientCertificate && p.MinVersion == "" && p.MaxVersion == "" && p.CipherSuites == nil && p.Curves == nil && p.ALPN == nil {
 		return ""
 	}
-	return fmt.Sprintf("\x00%q %t %q %q %q %q %q", t.Validation, t.RequireClientCertificate, p.MinVersion, p.MaxVersion, p.CipherSuites, p.Curves, p.ALPN)
+	text := fmt.Sprintf("\x00%q %t %q %q %q %q %q", t.Validation, t.RequireClientCertificate, p.MinVersion, p.MaxVersion, p.CipherSuites, p.Curves, p.ALPN)
+	if len(t.VerifySAN) > 0 { // The text names a route configuration, so it must not change for other hosts.
+		text += fmt.Sprintf(" %q", t.VerifySAN)
+	}
+	return text
 }
 
 // tlsConfigName returns the name of the route configuration for all hosts with one TLS identity. The name contains the certificates,

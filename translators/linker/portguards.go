@@ -59,6 +59,7 @@ func needsHTTP(p *ir.RoutePolicy) bool {
 
 // withClientCheck returns a tenant's TLS settings with the owner's client certificate check. It returns nil if the owner's
 // settings are unusable, or if the tenant trusts another CA, because Envoy has one list of CAs for a filter chain.
+// If both list the names of clients, only the common names remain, and there must be one.
 func withClientCheck(own, owner *ir.DownstreamTLS) *ir.DownstreamTLS {
 	if own == nil || owner == nil {
 		return nil
@@ -68,6 +69,15 @@ func withClientCheck(own, owner *ir.DownstreamTLS) *ir.DownstreamTLS {
 	}
 	out := *own
 	out.Validation, out.RequireClientCertificate, out.AcceptUntrusted = owner.Validation, true, false
+	switch {
+	case len(own.VerifySAN) == 0:
+		out.VerifySAN = owner.VerifySAN
+	case len(owner.VerifySAN) > 0:
+		out.VerifySAN = filter(own.VerifySAN, func(name string) bool { return slices.Contains(owner.VerifySAN, name) })
+		if len(out.VerifySAN) == 0 { // An empty list would admit every name.
+			return nil
+		}
+	}
 	return &out
 }
 

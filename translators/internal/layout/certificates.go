@@ -2,6 +2,7 @@ package layout
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"fmt"
 	"slices"
 	"strings"
@@ -131,7 +132,11 @@ func clientsOf(t *ir.DownstreamTLS) string {
 	if t.Validation == "" {
 		return ""
 	}
-	return fmt.Sprintf("/%s/%t/%t", t.Validation, t.RequireClientCertificate, t.AcceptUntrusted)
+	clients := fmt.Sprintf("/%s/%t/%t", t.Validation, t.RequireClientCertificate, t.AcceptUntrusted)
+	if len(t.VerifySAN) > 0 {
+		clients += fmt.Sprintf("/%.12x", sha256.Sum256(fmt.Appendf(nil, "%q", t.VerifySAN)))
+	}
+	return clients
 }
 
 // findSource returns the certificate's route configuration, or nil. It searches only if that has changed or moved.

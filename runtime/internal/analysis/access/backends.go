@@ -53,7 +53,7 @@ func (r servedRoute) guardKey() string {
 	g := r.guards()
 	parts := []any{g.Auth, g.AuthContext, g.Addresses, g.RateLimit}
 	if requiresCertificate(g) {
-		parts = append(parts, g.TLS.Validation)
+		parts = append(parts, g.TLS.Validation, g.TLS.VerifySAN)
 	}
 	for _, f := range g.Features {
 		kind, config := f.Config()

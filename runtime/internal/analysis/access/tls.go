@@ -2,6 +2,8 @@ package access
 
 import (
 	"cmp"
+	"slices"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -26,6 +28,8 @@ func (c *connection) tlsWeakenings(was, now *ir.DownstreamTLS) (out []Weakening)
 	case !validatesClients(now):
 		// A self-signed certificate now passes. That matters for an optional one too, because the backend may trust its subject.
 		out = append(out, Weakening{Guard: ClientCertificate, Detail: "client certificates are no longer validated"})
+	case !acceptsNoMore(now.VerifySAN, was.VerifySAN):
+		out = append(out, Weakening{Guard: ClientCertificate, Detail: describeNewNames(was.VerifySAN, now.VerifySAN)})
 	case c.trustDiffers(was.Validation, now.Validation):
 		out = append(out, Weakening{Guard: ClientCertificate, Detail: "the trusted CAs or the revocation list changed", Replaced: true})
 	}
@@ -36,6 +40,14 @@ func (c *connection) tlsWeakenings(was, now *ir.DownstreamTLS) (out []Weakening)
 		out = append(out, Weakening{Guard: TLS, Detail: "more cipher suites are accepted", Replaced: true})
 	}
 	return out
+}
+
+func describeNewNames(was, now []string) string {
+	if len(now) == 0 {
+		return "client certificates are no longer limited by subjectAltNames"
+	}
+	added := slices.DeleteFunc(slices.Clone(now), membership(was))
+	return "subjectAltNames also admits " + strings.Join(added, ", ")
 }
 
 func validatesClients(t *ir.DownstreamTLS) bool { return t.Validation != "" && !t.AcceptUntrusted }

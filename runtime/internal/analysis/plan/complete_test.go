@@ -46,7 +46,7 @@ var publicFields = map[string]string{
 	"CustomFilter": "Name Position IdentityHeaders", "Target": "Host", "HTTPHealthCheck": "Path Host", "GRPCHealthCheck": "Service Authority",
 	"Cluster":     "StatName Discovery Host EndpointSet Service Namespace DNSFamily LoadBalancer HTTPVersion HeaderCase",
 	"UpstreamTLS": "SNI Certificate Validation VerifySAN", "TLSParams": "MinVersion MaxVersion CipherSuites Curves ALPN",
-	"Listener": "Address Service", "ChainMatch": "ServerNames Transport", "DownstreamTLS": "Certificates Validation",
+	"Listener": "Address Service", "ChainMatch": "ServerNames Transport", "DownstreamTLS": "Certificates Validation VerifySAN",
 	"HTTPChain": "StatPrefix HealthPath", "TrustedProxies": "Ranges Header", "Filter": "Name",
 	"HTTPSettings": "ServerName HeaderCaseOverrides HeadersWithUnderscoresAction ForwardClientCertDetails SetCurrentClientCertDetails",
 	"AccessLog":    "Type Path LogName RequestHeaders ResponseHeaders Trailers Level", "RateLimit": "Domain Authority",

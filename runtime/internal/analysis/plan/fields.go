@@ -234,6 +234,7 @@ var fields = map[string]field{
 	"DownstreamTLS.Certificates":             {name: "certificateRefs", form: secretName},
 	"DownstreamTLS.Validation":               {name: "caCertificateRefs", effect: Guard, form: secretName},
 	"DownstreamTLS.RequireClientCertificate": {effect: Guard},
+	"DownstreamTLS.VerifySAN":                {name: "subjectAltNames", effect: AllowList},
 	"DownstreamTLS.AcceptUntrusted":          {effect: Exemption},
 	"DownstreamTLS.Params":                   {name: inline, effect: Guard},
 	"HTTPChain.MaxConcurrentStreams":         {effect: Limit},

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
@@ -17,8 +18,8 @@ func (c *client) passGuards(chain *ir.FilterChain, o *simulator.Outcome) *respon
 	if o.Kind == simulator.Refused {
 		return nil
 	}
-	if chain.TLS != nil && chain.TLS.RequireClientCertificate && c.identity == nil {
-		return &response{rejectedBy: "clientCertificate", reason: "the TLS handshake requires a client certificate", by: cmp.Or(chain.Origins...)}
+	if reason := c.checkCertificate(chain.TLS); reason != "" {
+		return &response{rejectedBy: "clientCertificate", reason: reason, by: cmp.Or(chain.Origins...)}
 	}
 	if chain.TCP != nil {
 		rejection := c.passAddressLists(chain.TCP.Features)
@@ -57,6 +58,40 @@ func (c *client) passGuards(chain *ir.FilterChain, o *simulator.Outcome) *respon
 		return nil
 	}
 	return c.passFeatures(features, o)
+}
+
+// checkCertificate returns the reason why the handshake fails, or "". An identity that lists no names has an admitted one.
+func (c *client) checkCertificate(tls *ir.DownstreamTLS) string {
+	if tls == nil || !tls.RequireClientCertificate {
+		return ""
+	}
+	withName := ""
+	if len(tls.VerifySAN) > 0 {
+		withName = " for " + strings.Join(tls.VerifySAN, " or ")
+	}
+	if c.identity == nil || !c.identity.hasOneOf(tls.VerifySAN) {
+		return "the TLS handshake requires a client certificate" + withName
+	}
+	return ""
+}
+
+// hasOneOf reports whether the client's certificate passes a listener's subjectAltNames, which may be empty.
+func (i *Identity) hasOneOf(admitted []string) bool {
+	if i.SubjectAltNames == nil || len(admitted) == 0 {
+		return true
+	}
+	return slices.ContainsFunc(i.SubjectAltNames, func(own string) bool {
+		return slices.ContainsFunc(admitted, func(name string) bool { return certificateCovers(own, name) })
+	})
+}
+
+// certificateCovers compares as Envoy does: a DNS name ignores case, and a certificate for *.example.com covers anna.example.com.
+func certificateCovers(own, name string) bool {
+	if strings.Contains(name, ":") {
+		return own == name
+	}
+	_, parent, _ := strings.Cut(name, ".")
+	return strings.EqualFold(own, name) || strings.EqualFold(own, "*."+parent)
 }
 
 func isPreflight(o *simulator.Outcome) bool {

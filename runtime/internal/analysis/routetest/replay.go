@@ -12,6 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ingress"
+	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // This file decides whether the outcome of a logged request changes. A line lacks most headers, so several requests could have
@@ -228,12 +229,23 @@ func (r *Replay) compareShares(l *accesslog.Line, old *candidate, was []*share) 
 		d = likeliest(l, was[0].outcome(), []*candidate{c})
 		d.was = was[0]
 		d.failIf(func(now *share) bool { return r.losesService(d.was, now) })
+	case admitsFewerNames(r.base.filterChain(&old.Trace).TLS, r.now.filterChain(&c.Trace).TLS):
+		d.unknown = &response{reason: "subjectAltNames admits fewer clients, and the log lacks the names in the client's certificate"}
 	case was[0].rejectedBy == "bodyLimit" && c.shares[0].bodyLimit > was[0].bodyLimit:
 		d.unknown = &response{reason: "the body limit rises, and the log lacks the size of a rejected body"}
 	case kept < len(was), refusesSome:
 		d.unknown = &response{reason: "only a part of a traffic split changes, and the log does not show which part the request gets"}
 	}
 	return d
+}
+
+// admitsFewerNames reports whether now can reject a client certificate for its names, although was has admitted it. Both may be nil.
+func admitsFewerNames(was, now *ir.DownstreamTLS) bool {
+	if now == nil || len(now.VerifySAN) == 0 {
+		return false
+	}
+	isRemoved := func(name string) bool { return !slices.Contains(now.VerifySAN, name) }
+	return was == nil || len(was.VerifySAN) == 0 || slices.ContainsFunc(was.VerifySAN, isRemoved)
 }
 
 func (r *Replay) isUnchanged(was, now *share) bool {

@@ -45,6 +45,8 @@ type Request struct {
 type Identity struct {
 	Claims  map[string]any    `json:"claims,omitempty" doc:"Claims of the client's token, for JWT and OIDC logins."`
 	Headers map[string]string `json:"headers,omitempty" doc:"Identity headers that the logins set for the client."`
+
+	SubjectAltNames []string `json:"subjectAltNames,omitzero" yaml:"subjectAltNames" doc:"Names in the client's certificate. By default, it has a name that the listener admits."`
 }
 
 // Expectation describes a result. Empty fields are not compared.

@@ -48,6 +48,8 @@ type guardrailSettings struct {
 type clientValidation struct {
 	Mode string    `yaml:"mode" json:"mode,omitzero"`
 	CAs  assumedCA `yaml:"-" json:"caCertificateRefs"`
+	// Names identify the platform's clients, so they only make the report Partial.
+	Names []string `yaml:"subjectAltNames" json:"-"`
 }
 
 // assumedCA replaces the real references, because a member can read neither those objects nor their ReferenceGrants.
@@ -59,7 +61,8 @@ func (assumedCA) MarshalJSON() ([]byte, error) {
 
 func (s guardrailSettings) hasOthers() bool {
 	nested := slices.AppendSeq(slices.Collect(maps.Values(s.Ports)), maps.Values(s.Listeners))
-	return len(s.Others) > 0 || slices.ContainsFunc(nested, guardrailSettings.hasOthers)
+	hasNames := s.ClientValidation != nil && len(s.ClientValidation.Names) > 0
+	return len(s.Others) > 0 || hasNames || slices.ContainsFunc(nested, guardrailSettings.hasOthers)
 }
 
 // clientSource is the ConfigMap of a platform's Gateway, or with the zero gateway that of the Ingresses.

@@ -63,6 +63,10 @@ func DownstreamTLS(t *ir.DownstreamTLS, quic bool, f *checks.Errors) *corev3.Tra
 		f.Add(checks.CodeMissing, "transport_socket.common_tls_context", "no certificate is specified")
 	}
 	switch {
+	case len(t.VerifySAN) > 0 && !t.VerifiesClients(): // Envoy would admit a client with any name.
+		f.Add(checks.CodeValue, "transport_socket.common_tls_context", "verifying the names of clients requires a certificate of a trusted CA")
+	case len(t.VerifySAN) > 0:
+		common.ValidationContextType = combinedValidation(requireNames(t.VerifySAN), t.Validation)
 	case t.Validation != "" && t.AcceptUntrusted:
 		common.ValidationContextType = combinedValidation(&tlsv3.CertificateValidationContext{TrustChainVerification: tlsv3.CertificateValidationContext_ACCEPT_UNTRUSTED}, t.Validation)
 	case t.Validation != "":
@@ -99,24 +103,29 @@ func UpstreamTLS(t *ir.UpstreamTLS, f *checks.Errors) *corev3.TransportSocket {
 	case t.Validation == "" && len(t.VerifySAN) > 0:
 		f.Add(checks.CodeValue, "transport_socket.common_tls_context", "verifying the names in the server's certificate requires CA certificates")
 	case len(t.VerifySAN) > 0:
-		rules := &tlsv3.CertificateValidationContext{}
-		for _, n := range t.VerifySAN {
-			kind := tlsv3.SubjectAltNameMatcher_DNS
-			if address, err := netip.ParseAddr(n); err == nil {
-				kind, n = tlsv3.SubjectAltNameMatcher_IP_ADDRESS, address.String()
-			} else if strings.Contains(n, ":") { // every URI has a colon, and no DNS name does
-				kind = tlsv3.SubjectAltNameMatcher_URI
-			}
-			rules.MatchTypedSubjectAltNames = append(rules.MatchTypedSubjectAltNames, &tlsv3.SubjectAltNameMatcher{
-				SanType: kind,
-				Matcher: &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Exact{Exact: n}},
-			})
-		}
-		common.ValidationContextType = combinedValidation(rules, t.Validation)
+		common.ValidationContextType = combinedValidation(requireNames(t.VerifySAN), t.Validation)
 	case t.Validation != "":
 		common.ValidationContextType = &tlsv3.CommonTlsContext_ValidationContextSdsSecretConfig{ValidationContextSdsSecretConfig: SDSSecret(t.Validation)}
 	}
 	return TransportSocket("envoy.transport_sockets.tls", f.Pack("transport_socket", &tlsv3.UpstreamTlsContext{CommonTlsContext: common, Sni: t.SNI}))
+}
+
+// requireNames accepts only a certificate with one of the subject alternative names.
+func requireNames(names []string) *tlsv3.CertificateValidationContext {
+	rules := &tlsv3.CertificateValidationContext{}
+	for _, n := range names {
+		kind := tlsv3.SubjectAltNameMatcher_DNS
+		if address, err := netip.ParseAddr(n); err == nil {
+			kind, n = tlsv3.SubjectAltNameMatcher_IP_ADDRESS, address.String()
+		} else if strings.Contains(n, ":") { // every URI has a colon, and no DNS name does
+			kind = tlsv3.SubjectAltNameMatcher_URI
+		}
+		rules.MatchTypedSubjectAltNames = append(rules.MatchTypedSubjectAltNames, &tlsv3.SubjectAltNameMatcher{
+			SanType: kind,
+			Matcher: &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Exact{Exact: n}},
+		})
+	}
+	return rules
 }
 
 // combinedValidation combines validation rules with the CA certificates of a secret.
