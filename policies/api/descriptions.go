@@ -237,6 +237,14 @@ var descriptions = map[string]map[string]string{
 			"last. A policy can have 64 changes. It cannot change Host, pseudo-headers, Connection, Content-Length, " +
 			"Keep-Alive, Proxy-Connection, TE, Transfer-Encoding, Upgrade, x-envoy-*, x-chancery-chain or l5d-dst-override. " +
 			"It can only remove x-forwarded-client-cert, because backends trust that header.",
+		"requestHeaders.fromSecret": "Headers that replace existing values with the content of a Secret. They apply only to routes of " +
+			"the policy's namespace. The default is none.",
+		"requestHeaders.fromSecret[].name": "Name of the header. It has the same limits as a name in set.",
+		"requestHeaders.fromSecret[].secretRef": "Secret with the header's whole value under the key header-value. If that is " +
+			"missing, the routes that need it respond with 503.",
+		"responseHeaders.fromSecret":             "Not allowed, because every client would receive the Secret.",
+		"responseHeaders.fromSecret[].name":      "Not allowed.",
+		"responseHeaders.fromSecret[].secretRef": "Not allowed.",
 		"responseHeaders": "Changes response headers. The changes of all policies apply, those of the widest last. A policy " +
 			"can have 64 changes. It cannot change Host, pseudo-headers or the connection's headers that requestHeaders " +
 			"lists. The changes do not apply to a Host's redirect to HTTPS, or to the 404 for a request without a route. On a " +

@@ -232,6 +232,8 @@ var secretKeys = map[string]bool{
 	"cert-chain.pem": true, "key.pem": true, "root-cert.pem": true, "cert_required": true,
 	".dockerconfigjson": true, "bearer-token": true, // sources of Wasm modules
 	v1alpha1.KeyJWKS: true, v1alpha1.KeyClientSecret: true, v1alpha1.KeyClientID: true, v1alpha1.KeyAPIKeys: true, v1alpha1.KeyHtpasswd: true,
+	v1alpha1.KeyHeaderValue: true,
+
 	"auth":      true, // ingress-nginx's htpasswd file
 	".htpasswd": true, // Envoy Gateway's
 	"users":     true, // Traefik's

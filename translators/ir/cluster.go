@@ -59,6 +59,8 @@ type Cluster struct {
 	DNSName string `json:"dnsName,omitempty"`
 	// ForwardAuth is set for the server of an ExternalAuth with ForwardAuth. Any 2xx response of it allows the request.
 	ForwardAuth bool `json:"forwardAuth,omitempty"`
+	// SecretHeaders are set in each request to the cluster, after all filters and header changes. Each has a SecretRef.
+	SecretHeaders []HeaderValue `json:"secretHeaders,omitempty"`
 	// MaxResponseHeadersKB limits the headers of a response; 0 means Envoy's default.
 	MaxResponseHeadersKB uint32 `json:"maxResponseHeadersKb,omitempty"`
 	// HTTPVersion selects between HTTP/1.1 and HTTP/2 at run time. It has no effect with HTTP2.

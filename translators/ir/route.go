@@ -214,7 +214,13 @@ type HeaderValue struct {
 	Value string `json:"value"`
 	// Append keeps existing values of the header. Otherwise they are replaced.
 	Append bool `json:"append,omitempty"`
+	// SecretRef is set for a request header whose value is in a Secret. The route only empties the header, and the SecretHeaders of
+	// its clusters set it.
+	SecretRef SecretRef `json:"secretRef,omitzero"`
 }
+
+// FromSecret reports whether the header's value is in a Secret.
+func (h HeaderValue) FromSecret() bool { return h.SecretRef != SecretRef{} }
 
 // CORS is a cross-origin policy. Origins are exact, or regular expressions where OriginRegex lists them.
 type CORS struct {

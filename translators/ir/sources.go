@@ -69,6 +69,8 @@ func (c HeaderChanges) Fields(setting string) (fields []string) {
 		operation := ".set."
 		if h.Append {
 			operation = ".add."
+		} else if h.FromSecret() {
+			operation = ".fromSecret."
 		}
 		fields = append(fields, setting+operation+strings.ToLower(h.Name))
 	}

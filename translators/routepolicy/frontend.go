@@ -140,10 +140,11 @@ func (t *translation) translate(spec *v1alpha1.RoutePolicySpec) outcome {
 	t.skipAuthentication(spec.SkipAuthenticationFrom)
 	t.skipLimit(spec.LocalRateLimit)
 	t.settings(spec)
-	switch {
-	case !hasValidGuards, slices.ContainsFunc(t.out.Diagnostics, invalidatesStrictSetting):
+	if !hasValidGuards || slices.ContainsFunc(t.out.Diagnostics, invalidatesStrictSetting) {
 		return closesTargets
-	case t.policy.HasUnusableGuard():
+	}
+	t.readSecretHeaders(spec)
+	if t.policy.HasUnusableGuard() {
 		return closesUnlessSkipped
 	}
 	return applied

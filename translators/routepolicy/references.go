@@ -25,6 +25,9 @@ func (t *translation) secret(path string, from v1alpha1.SecretRef, key string) i
 			err = nil
 		}
 	}
+	if err == nil && key == v1alpha1.KeyHeaderValue {
+		err = checkHeaderSecret(ref, s)
+	}
 	t.addSecret(path, s, err, help)
 	return ref
 }

@@ -148,6 +148,10 @@ func (w *textWriter) headers(indent int, of string, h ir.HeaderChanges) {
 		if a.Append {
 			verb = "add"
 		}
+		if a.FromSecret() {
+			w.line(indent, "%-13s set %s from Secret %s/%s", of, a.Name, a.SecretRef.Namespace, a.SecretRef.Name)
+			continue
+		}
 		w.line(indent, "%-13s %s %s: %s", of, verb, a.Name, a.Value)
 	}
 	for _, name := range h.Remove {

@@ -38,6 +38,7 @@ const (
 	probeChainRoutes = "probe-chain-routes"
 	probeCertificate = "probe-certificate"
 	probeTrustedCA   = "probe-anchors"
+	probeCredential  = "probe-credential"
 	probeExtension   = "probe-extension"
 	probeEndpoints   = "probe-endpoints"
 	probeListener    = "probe"
@@ -122,6 +123,8 @@ func bootstrap(ads, admin string, runtime map[string]any, confined bool) ([]byte
 		// The statistics of 5,000 clusters cost more than the clusters themselves.
 		StatsConfig: &metricsv3.StatsConfig{StatsMatcher: &metricsv3.StatsMatcher{StatsMatcher: &metricsv3.StatsMatcher_RejectAll{RejectAll: true}}},
 	}
+	credential := &tlsv3.GenericSecret{Secret: &corev3.DataSource{Specifier: &corev3.DataSource_InlineString{InlineString: "probe"}}}
+	b.StaticResources.Secrets = []*tlsv3.Secret{{Name: probeCredential, Type: &tlsv3.Secret_GenericSecret{GenericSecret: credential}}}
 	if !confined {
 		// Use a resolver address that refuses connections, so that no query leaves the host and no cluster waits for DNS.
 		b.TypedDnsResolverConfig = &corev3.TypedExtensionConfig{Name: "envoy.network.dns_resolver.cares", TypedConfig: mustAny(&caresv3.CaresDnsResolverConfig{

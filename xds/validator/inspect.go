@@ -233,15 +233,18 @@ func (x *inspection) unpack(path string, m protoreflect.Message) {
 	x.renamed = x.renamed || before
 }
 
-// useProbeSecret points an SDS reference of a TLS context to the probe's secret. at is the field that holds the reference.
+// useProbeSecret points an SDS reference of a TLS context or a credential injector to the probe's secret. at is the field that holds the reference.
 func (x *inspection) useProbeSecret(m *tlsv3.SdsSecretConfig, at protoreflect.Name) {
 	switch at {
 	case "tls_certificate_sds_secret_configs":
 		m.Name = probeCertificate
 	case "validation_context_sds_secret_config":
 		m.Name = probeTrustedCA
+	case "credential": // A cluster would wait for this secret, and so delay the next probes.
+		m.Name, m.SdsConfig, x.renamed = probeCredential, nil, true
+		return
 	default:
-		return // session tickets, generic secrets
+		return // session tickets, other generic secrets
 	}
 	m.SdsConfig, x.renamed = overADS, true
 }

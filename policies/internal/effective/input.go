@@ -289,6 +289,7 @@ type HeaderChange struct {
 	Action    string `json:"action" oneof:"set add remove"`
 	Name      string `json:"name" case:"lower" doc:"In lower case"`
 	Value     string `json:"value"`
+	Secret    string `json:"secret,omitzero" doc:"Name of the Secret of requestHeaders.fromSecret. The value is then empty."`
 	Field     string `json:"field" doc:"Field of the source object, for the path of a result"`
 }
 

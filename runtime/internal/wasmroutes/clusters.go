@@ -66,6 +66,9 @@ func (t *translation) readClusters(in *input, clusters []cluster) (map[string]*r
 		if c.TLS != nil && !(t.hasSecret(c.TLS.Certificate) && t.hasSecret(c.TLS.Validation)) {
 			return nil, fmt.Errorf("cluster %q: tls names a Secret that the route object does not use", c.Name)
 		}
+		if len(c.SecretHeaders) > 0 {
+			return nil, fmt.Errorf("cluster %q: only a RoutePolicy can set secretHeaders", c.Name)
+		}
 		hasStandby := c.Backend != nil && c.Backend.Standby != nil
 		if hasStandby {
 			c.Backend.Endpoints = true

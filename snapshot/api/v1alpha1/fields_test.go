@@ -26,7 +26,7 @@ func TestEveryFieldIsInTheTable(t *testing.T) {
 	t.Parallel()
 	types := map[string]reflect.Type{}
 	fieldTypes(types, "", reflect.TypeFor[RoutePolicySpec]())
-	var listedSecrets []string
+	listedSecrets := []string{"responseHeaders.fromSecret.secretRef"} // It shares the type of requestHeaders, but is invalid.
 	for _, f := range Fields {
 		if types[f.Path] == nil || f.Class == "" {
 			t.Errorf("%s must be a field of the spec, and have a class", f.Path)

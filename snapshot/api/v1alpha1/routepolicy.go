@@ -25,6 +25,7 @@ const (
 	KeyClientID     = "client-id"
 	KeyAPIKeys      = "api-keys"
 	KeyHtpasswd     = "htpasswd"
+	KeyHeaderValue  = "header-value"
 )
 
 // RoutePolicySpec attaches guards and traffic settings to routes, Hosts and Gateways.
@@ -101,7 +102,8 @@ var Fields = []Field{
 
 	{Path: "rewrite", Class: ClassStrictSetting, Supplies: []string{"rewrite"}},
 	{Path: "response", Class: ClassStrictSetting, Supplies: []string{"response", "status"}},
-	{Path: "requestHeaders", Class: ClassStrictSetting, Supplies: []string{"header_changes"}, FreeText: true},
+	{Path: "requestHeaders", Class: ClassStrictSetting, Supplies: []string{"header_changes"}, FreeText: true,
+		Secrets: []string{"fromSecret.secretRef"}},
 
 	{Path: "responseHeaders", Class: ClassTrafficSetting, Supplies: []string{"header_changes"}, FreeText: true},
 	{Path: "errorPages", Class: ClassTrafficSetting, Supplies: []string{"error_pages"}, FreeText: true},
@@ -332,6 +334,14 @@ type HeaderChanges struct {
 	Set    map[string]string `json:"set,omitempty"`
 	Add    map[string]string `json:"add,omitempty"`
 	Remove []string          `json:"remove,omitempty"`
+	// FromSecret is valid only for requests, and applies only to routes of the policy's namespace.
+	FromSecret []SecretHeader `json:"fromSecret,omitempty"`
+}
+
+// SecretHeader sets a header to the entry KeyHeaderValue of a Secret.
+type SecretHeader struct {
+	Name      string    `json:"name"`
+	SecretRef SecretRef `json:"secretRef"`
 }
 
 // ErrorPage replaces the error responses with one of the codes. From is Gateway (the default), Backend or Any.

@@ -40,6 +40,10 @@ type backend struct {
 func (p *pass) separateBackends(a *attachedRoute, r *traffic.Route, s ir.TrafficSettings) {
 	f := a.route.Forward
 	f.Clusters = slices.Clone(f.Clusters)
+	secrets := secretHeaders(a.route)
+	if len(secrets) > 0 {
+		p.separateMirrors(a, secrets)
+	}
 	for i, target := range f.Clusters {
 		shared := ir.Find(p.linked.Clusters, target.Cluster)
 		if shared == nil {
@@ -47,6 +51,7 @@ func (p *pass) separateBackends(a *attachedRoute, r *traffic.Route, s ir.Traffic
 		}
 		c := new(*shared)
 		c.TrafficDefaults = a.route.Defaults.Backends
+		c.SecretHeaders = secrets
 		r.Apply(s, c)
 		applied := s
 		applied.Standby = r.StandbyFor(s.Standby, c)
@@ -55,13 +60,21 @@ func (p *pass) separateBackends(a *attachedRoute, r *traffic.Route, s ir.Traffic
 		b := newBackend(c, r.Source, how, traffic.ConcernsEndpoints(applied), f.AutoHostRewrite)
 		b.adjustRetries(&a.route.Defaults)
 		b.followsService = shared.TLS == nil && s.TLS != nil && s.TLS.SNI == ""
-		last := p.lastBackends[c.Name]
-		if last != nil && last.cluster.TrafficDefaults != c.TrafficDefaults { // The Ingress has changed its class.
-			last = nil
-		}
-		b = cmp.Or(last, p.backends[c.Name], b)
-		p.backends[c.Name], f.Clusters[i].Cluster, a.backends = b, c.Name, append(a.backends, b)
+		f.Clusters[i].Cluster = p.useBackend(a, b)
 	}
+}
+
+// useBackend records that the route needs the backend, and returns its name. An equal backend keeps its pointer.
+func (p *pass) useBackend(a *attachedRoute, b *backend) string {
+	name := b.cluster.Name
+	last := p.lastBackends[name]
+	if last != nil && last.cluster.TrafficDefaults != b.cluster.TrafficDefaults { // The Ingress has changed its class.
+		last = nil
+	}
+	b = cmp.Or(last, p.backends[name], b)
+	p.backends[name] = b
+	a.backends = append(a.backends, b)
+	return name
 }
 
 // adjustRetries updates the default retries of an Ingress that a policy moves to the endpoints or to the cluster IP.

@@ -19,7 +19,7 @@ var codeIdentityHeader = snapshot.Notice.Code("CH-ATTACH-063", "Header change co
 	"Use different headers for the change and the guard.")
 
 // applyHeaders adds the header changes of all policies to the route's own.
-func (a *attachedRoute) applyHeaders() {
+func (p *pass) applyHeaders(a *attachedRoute) {
 	r := a.route
 	for _, l := range a.headerLayers() {
 		if changes := l.Settings.ResponseHeaders; changes != nil {
@@ -29,15 +29,21 @@ func (a *attachedRoute) applyHeaders() {
 		if l.Settings.RequestHeaders == nil || r.Forward == nil {
 			continue
 		}
-		changes, ok := a.withoutIdentityHeaders(l)
+		changes, ok := a.withoutIdentityHeaders(l, p.requestChanges(a, l))
 		if !ok {
-			a.route = r.Closed(http.StatusServiceUnavailable, false).Because(ir.ReasonInvalidPolicy)
-			a.route.Policies = []ir.Origin{l.Origin.Ref}
+			a.closeFor(l.Origin.Ref)
 			return
 		}
 		r.RequestHeaders = followedBy(r.RequestHeaders, changes)
 		a.recordHeaders(l, "requestHeaders", changes)
 	}
+	p.checkSecretHeaders(a)
+}
+
+// closeFor makes the route respond with 503, because a setting of the policy cannot be applied to it.
+func (a *attachedRoute) closeFor(policy ir.Origin) {
+	a.route = a.route.Closed(http.StatusServiceUnavailable, false).Because(ir.ReasonInvalidPolicy)
+	a.route.Policies = []ir.Origin{policy}
 }
 
 // recordHeaders makes the layer's policy the source of each entry of the changes.
@@ -77,8 +83,8 @@ func followedBy(first, second ir.HeaderChanges) ir.HeaderChanges {
 
 // withoutIdentityHeaders returns the layer's changes of request headers, except those that would alter the result of a guard.
 // It returns false if the route must close: a tenant must not be able to replace the platform's value by adding a guard.
-func (a *attachedRoute) withoutIdentityHeaders(l layer) (ir.HeaderChanges, bool) {
-	add, remove := slices.Clone(l.Settings.RequestHeaders.Add), slices.Clone(l.Settings.RequestHeaders.Remove)
+func (a *attachedRoute) withoutIdentityHeaders(l layer, changes ir.HeaderChanges) (ir.HeaderChanges, bool) {
+	add, remove := slices.Clone(changes.Add), slices.Clone(changes.Remove)
 	for _, guard := range a.route.Features {
 		outranksGuard := l.Platform && !a.isFromPlatform(guard)
 		for _, identity := range guard.Traits().IdentityHeaders {

@@ -37,7 +37,7 @@ func (p *pass) attach(r *ir.Route, allLayers, settings []layer) *attachedRoute {
 	p.checkLogins(a)
 	a.applyResponses()
 	p.checkAuthBody(a)
-	a.applyHeaders()
+	p.applyHeaders(a)
 	if a.route.Forward != nil && len(r.Origins) > 0 {
 		p.applySettings(a)
 		p.checkRestrictedRewrite(a)
@@ -122,7 +122,7 @@ func (p *pass) applySettings(a *attachedRoute) {
 		s = p.bound(a, source, parent, source, s)
 	}
 	subject.Apply(s, nil)
-	if s.BackendSettings != (ir.BackendSettings{}) {
+	if s.BackendSettings != (ir.BackendSettings{}) || len(secretHeaders(r)) > 0 {
 		p.separateBackends(a, subject, s)
 	}
 	a.diagnostics = append(a.diagnostics, subject.Diagnostics...)

@@ -132,6 +132,10 @@ func identity(c *ir.Cluster, tag string, buf []byte) [sha256.Size]byte {
 	if c.ForwardAuth {
 		e.Text("forward auth")
 	}
+	for _, h := range c.SecretHeaders {
+		e.Text("secret header")
+		header(&e, h)
+	}
 	if c.MaxResponseHeadersKB != 0 {
 		e.Text("response headers")
 		e.Number(uint64(c.MaxResponseHeadersKB))
@@ -152,6 +156,15 @@ func optional[N int64 | uint32](e *keybytes.Encoder, n *N) {
 	}
 }
 
+func header(e *keybytes.Encoder, h ir.HeaderValue) {
+	e.Text(h.Name)
+	e.Text(h.Value)
+	e.Flag(h.Append)
+	if h.FromSecret() {
+		e.Text(h.SecretRef.ID())
+	}
+}
+
 func healthCheck(e *keybytes.Encoder, h *ir.HealthCheck) {
 	e.Number(uint64(h.TimeoutMillis))
 	e.Number(uint64(h.IntervalMillis))
@@ -163,9 +176,7 @@ func healthCheck(e *keybytes.Encoder, h *ir.HealthCheck) {
 		e.Text(p.Host)
 		e.Number(uint64(len(p.RequestHeaders.Add)))
 		for _, v := range p.RequestHeaders.Add {
-			e.Text(v.Name)
-			e.Text(v.Value)
-			e.Flag(v.Append)
+			header(e, v)
 		}
 		e.Texts(p.RequestHeaders.Remove)
 		e.Number(uint64(len(p.ExpectedStatuses)))

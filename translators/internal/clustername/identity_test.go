@@ -21,7 +21,7 @@ func TestClusterIdentityIsComplete(t *testing.T) {
 				GRPC: &ir.GRPCHealthCheck{}, PanicThreshold: new(uint32(1)),
 			}},
 			TLS:        &ir.UpstreamTLS{VerifySAN: []string{"a"}, Params: ir.TLSParams{CipherSuites: []string{"a"}, Curves: []string{"a"}, ALPN: []string{"a"}}},
-			HeaderCase: []string{"a"}, OutlierDetection: &ir.OutlierDetection{},
+			HeaderCase: []string{"a"}, OutlierDetection: &ir.OutlierDetection{}, SecretHeaders: []ir.HeaderValue{{}},
 		}
 	}
 	base := identity(full(), "", nil)

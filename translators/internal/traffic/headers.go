@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"regexp"
@@ -29,6 +30,10 @@ var responseHeadersSetting = &setting[v1alpha1.HeaderChanges, ir.HeaderChanges]{
 	from: func(s *spec) *v1alpha1.HeaderChanges { return s.ResponseHeaders },
 	to:   func(s *values) **ir.HeaderChanges { return &s.ResponseHeaders },
 	translate: func(t policyfield.Checker, path string, c *v1alpha1.HeaderChanges) *ir.HeaderChanges {
+		if c.FromSecret != nil {
+			t.Invalid(path+".fromSecret", "a response header cannot come from a Secret, because every client would receive it", "remove the field")
+			return nil
+		}
 		return headerChanges(t, path, c, controlsConnection)
 	},
 	fields: headersSet,
@@ -39,6 +44,9 @@ func headersSet(c *v1alpha1.HeaderChanges) map[string]bool {
 	fields := map[string]bool{}
 	for name := range c.Set {
 		fields["set."+strings.ToLower(name)] = true
+	}
+	for _, h := range c.FromSecret {
+		fields["fromSecret."+strings.ToLower(h.Name)] = true
 	}
 	return fields
 }
@@ -54,12 +62,12 @@ func controlsRequest(name string) bool {
 
 const (
 	maxHeaderChanges = 64
-	// maxHeaderBytes is Envoy's limit for a name or a value.
-	maxHeaderBytes = 16384
+	// MaxHeaderBytes is Envoy's limit for a name or a value.
+	MaxHeaderBytes = 16384
 )
 
 func headerChanges(t policyfield.Checker, path string, c *v1alpha1.HeaderChanges, isReserved func(string) bool) *ir.HeaderChanges {
-	if len(c.Set)+len(c.Add)+len(c.Remove) > maxHeaderChanges {
+	if len(c.Set)+len(c.Add)+len(c.Remove)+len(c.FromSecret) > maxHeaderChanges {
 		t.Invalid(path, fmt.Sprintf("there are more than %d changes", maxHeaderChanges), "")
 	}
 	checkName := func(path, name string) string {
@@ -92,7 +100,28 @@ func headerChanges(t policyfield.Checker, path string, c *v1alpha1.HeaderChanges
 	}
 	write("set", c.Set)
 	write("add", c.Add)
+	for i, from := range c.FromSecret {
+		at := fmt.Sprintf("%s.fromSecret[%d]", path, i)
+		name := checkName(at+".name", from.Name)
+		if slices.ContainsFunc(out.Add, func(h ir.HeaderValue) bool { return h.Name == name }) {
+			t.Invalid(at+".name", name+" already has a value in set, add or fromSecret", "remove one entry")
+		}
+		t.Require(at+".secretRef.name", from.SecretRef.Name != "")
+		ref := ir.SecretRef{Namespace: t.Policy.Namespace, Name: from.SecretRef.Name, Key: v1alpha1.KeyHeaderValue}
+		out.Add = append(out.Add, ir.HeaderValue{Name: name, SecretRef: ref})
+	}
 	return out
+}
+
+// requestHeaderVariable matches the variables of Envoy's formats that print a request header, such as %REQ(a?b)%.
+var requestHeaderVariable = regexp.MustCompile(`%(?:REQ|REQUEST_HEADER|REQ_WITHOUT_QUERY)\(([^)]*)\)`)
+
+// PrintsHeader reports whether a format anywhere in a part of the IR prints the request header.
+func PrintsHeader(node any, name string) bool {
+	text, _ := json.Marshal(node) // The IR is plain data.
+	return slices.ContainsFunc(requestHeaderVariable.FindAllStringSubmatch(string(text), -1), func(match []string) bool {
+		return slices.Contains(strings.Split(strings.ToLower(match[1]), "?"), name)
+	})
 }
 
 // The variables that a value can use. Others could reveal Envoy's environment, the metadata of guards, or credentials.
@@ -110,8 +139,8 @@ var percentSequence = regexp.MustCompile(`%[^%]*%?`)
 
 func checkHeaderValue(t policyfield.Checker, path string, h ir.HeaderValue) {
 	policyfield.Optional(t.Text, path, h.Value)
-	if len(h.Name)+len(h.Value) > maxHeaderBytes {
-		t.Invalid(path, fmt.Sprintf("the header is longer than %d bytes", maxHeaderBytes), "")
+	if len(h.Name)+len(h.Value) > MaxHeaderBytes {
+		t.Invalid(path, fmt.Sprintf("the header is longer than %d bytes", MaxHeaderBytes), "")
 	}
 	for _, variable := range percentSequence.FindAllString(h.Value, -1) {
 		if header, ok := strings.CutPrefix(variable, "%REQ("); ok {

@@ -104,6 +104,7 @@ func (c *connection) routeWeakenings(was, now *ir.Route) []Weakening {
 	if sameObject(was, now) {
 		out = append(out, c.forwardingWeakenings(was, now)...)
 	}
+	out = appendFound(out, secretHeaderWeakening(was, now))
 	return appendFound(out, c.requestHeaderWeakening(was, now))
 }
 

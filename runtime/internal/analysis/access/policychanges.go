@@ -63,7 +63,11 @@ func (c *connection) requestHeaderWeakening(was, now *ir.Route) *Weakening {
 		if !ok || spec.RequestHeaders == nil {
 			continue
 		}
-		for _, name := range slices.AppendSeq(slices.Clone(spec.RequestHeaders.Remove), maps.Keys(spec.RequestHeaders.Set)) {
+		names := slices.AppendSeq(slices.Clone(spec.RequestHeaders.Remove), maps.Keys(spec.RequestHeaders.Set))
+		for _, h := range spec.RequestHeaders.FromSecret {
+			names = append(names, h.Name)
+		}
+		for _, name := range names {
 			if dropsClientValue(was, name) && !dropsClientValue(now, name) {
 				lost, origins = append(lost, strings.ToLower(name)), append(origins, ref)
 			}
@@ -79,6 +83,21 @@ func (c *connection) requestHeaderWeakening(was, now *ir.Route) *Weakening {
 	slices.Sort(lost)
 	return &Weakening{Guard: RequestHeaders, Replaced: true, Origins: origins,
 		Detail: "a RoutePolicy no longer removes or overwrites the client's request header " + strings.Join(slices.Compact(lost), ", ")}
+}
+
+// secretHeaderWeakening reports the headers from Secrets that only now sends. Every admitted client then acts with that credential.
+func secretHeaderWeakening(was, now *ir.Route) *Weakening {
+	var added []string
+	for _, h := range now.RequestHeaders.Add {
+		if h.FromSecret() && !slices.Contains(was.RequestHeaders.Add, h) {
+			added = append(added, h.Name+" from Secret "+h.SecretRef.Namespace+"/"+h.SecretRef.Name)
+		}
+	}
+	if len(added) == 0 {
+		return nil
+	}
+	return &Weakening{Guard: RequestHeaders, Replaced: true, Origins: slices.Concat(now.Policies, now.Origins),
+		Detail: "the requests of all admitted clients get the header " + strings.Join(added, ", ")}
 }
 
 // dropsClientValue reports whether a route removes or overwrites a request header.

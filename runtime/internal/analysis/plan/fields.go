@@ -281,7 +281,7 @@ var notWalked = map[string]string{
 	"DirectResponse":     "Replaces FromPolicy",
 	"CORS":               "OriginRegex Global",
 	"ErrorResponse":      "Status",
-	"Cluster":            "Name StatName Host Port EndpointSet Service Namespace HTTP2 HTTPVersion CircuitBreakers ClusterIP DNSName ForwardAuth TrafficDefaults Origins",
+	"Cluster":            "Name StatName Host Port EndpointSet Service Namespace HTTP2 HTTPVersion CircuitBreakers ClusterIP DNSName ForwardAuth SecretHeaders TrafficDefaults Origins",
 	"CircuitBreaker":     "Priority",
 	"Feature":            "Origins At SkipFrom",
 	"Service":            "Cluster",

@@ -123,6 +123,10 @@ func (c *collector) headerChanges(p place, changes ir.HeaderChanges) {
 	var added []place
 	values := map[string][]string{}
 	for _, h := range changes.Add {
+		if h.FromSecret() {
+			c.secretRef(p.named("fromSecret."+h.Name+".secretRef"), h.SecretRef)
+			continue
+		}
 		at := p.named("set." + strings.ToLower(h.Name))
 		if h.Append {
 			at = p.named("add." + strings.ToLower(h.Name))

@@ -106,7 +106,8 @@ func certificates(t *ir.DownstreamTLS) string {
 	if t == nil {
 		return ""
 	}
-	return fmt.Sprintf(" tls %v validation %q required %t %+v", t.Certificates, t.Validation, t.RequireClientCertificate, t.Params)
+	return fmt.Sprintf(" tls %v validation %q required %t %+v", t.Certificates, t.Validation, t.RequireClientCertificate, t.Params) +
+		flagged(len(t.VerifySAN) > 0, fmt.Sprint(" names ", t.VerifySAN))
 }
 
 // filters renders a chain's filters except CORS, and its logs and tracing.
@@ -161,7 +162,7 @@ func routeLine(r *ir.Route) string {
 		s += fmt.Sprintf(" filters %s", config)
 	}
 	for _, h := range r.RequestHeaders.Add {
-		s += fmt.Sprintf(" +%s:%s", h.Name, h.Value)
+		s += fmt.Sprintf(" +%s:%s", h.Name, h.Value) + flagged(h.FromSecret(), "Secret "+h.SecretRef.Namespace+"/"+h.SecretRef.Name)
 	}
 	return s + fmt.Sprintf(" from %v", r.Origins)
 }

@@ -82,6 +82,9 @@ func membersOf(t reflect.Type) map[string]reflect.Type {
 }
 
 func innerNames(t reflect.Type) (names []string) {
+	if t == reflect.TypeFor[v1alpha1.SecretHeader]() {
+		return nil // A stray secretRef must still count as the field of a guard.
+	}
 	for name, member := range membersOf(t) {
 		names = append(append(names, name), innerNames(member)...)
 	}

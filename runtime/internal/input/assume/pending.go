@@ -237,6 +237,7 @@ func placeholderCredentials(random []byte) map[string]string {
 	users := "placeholder:{SHA}" + base64.StdEncoding.EncodeToString(sum[:20])
 	return map[string]string{
 		v1alpha1.KeyClientSecret: token,
+		v1alpha1.KeyHeaderValue:  token,
 		v1alpha1.KeyAPIKeys:      "placeholder:" + token,
 		v1alpha1.KeyHtpasswd:     users,
 		"auth":                   users, // the key of ingress-nginx

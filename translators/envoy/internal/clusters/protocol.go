@@ -16,7 +16,8 @@ import (
 // protocolOptions builds the HTTP options of a cluster, or returns nil if all have Envoy's defaults.
 func protocolOptions(c *ir.Cluster, f *checks.Errors) *anypb.Any {
 	hasLimits := c.IdleTimeoutMillis != nil || c.MaxConnectionMillis != nil || c.MaxResponseHeadersKB != 0
-	if !c.HTTP2 && c.HTTPVersion == "" && !c.ForwardAuth && !hasLimits && len(c.HeaderCase) == 0 {
+	hasFilters := c.ForwardAuth || len(c.SecretHeaders) > 0
+	if !c.HTTP2 && c.HTTPVersion == "" && !hasFilters && !hasLimits && len(c.HeaderCase) == 0 {
 		return nil
 	}
 	out := &upstreamv3.HttpProtocolOptions{}
@@ -36,6 +37,8 @@ func protocolOptions(c *ir.Cluster, f *checks.Errors) *anypb.Any {
 	}
 	if c.ForwardAuth {
 		out.HttpFilters = guards.ForwardAuthFilters(f)
+	} else if len(c.SecretHeaders) > 0 {
+		out.HttpFilters = secretHeaderFilters(c, f)
 	}
 	setHTTPVersion(out, c, f)
 	return f.Pack("typed_extension_protocol_options", out)
