@@ -1770,6 +1770,24 @@ spec:
                         type: string
                       description: Headers that are added to existing values. A value can contain Envoy variables, such as %PROTOCOL%.
                       type: object
+                    fromSecret:
+                      description: Headers that replace existing values with the content of a Secret. They apply only to routes of the policy's namespace. The default is none.
+                      items:
+                        properties:
+                          name:
+                            description: Name of the header. It has the same limits as a name in set.
+                            type: string
+                          secretRef:
+                            description: Secret with the header's whole value under the key header-value. If that is missing, the routes that need it respond with 503.
+                            properties:
+                              name:
+                                description: Name of an Opaque Secret in the policy's namespace.
+                                type: string
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      type: array
                     remove:
                       description: Names of headers to remove. This happens before set and add.
                       items:
@@ -1804,6 +1822,24 @@ spec:
                         type: string
                       description: Headers that are added to existing values. A value can contain Envoy variables, such as %PROTOCOL%.
                       type: object
+                    fromSecret:
+                      description: Not allowed, because every client would receive the Secret.
+                      items:
+                        properties:
+                          name:
+                            description: Not allowed.
+                            type: string
+                          secretRef:
+                            description: Not allowed.
+                            properties:
+                              name:
+                                description: Name of an Opaque Secret in the policy's namespace.
+                                type: string
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      type: array
                     remove:
                       description: Names of headers to remove. This happens before set and add.
                       items:

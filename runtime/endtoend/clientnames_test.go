@@ -114,10 +114,11 @@ func TestBrokenClientSettingsDoNotKeepARemovedName(t *testing.T) {
 		return strings.Replace(namedClients("subjectAltNames: ["+names+"]"), "listeners:", "idleTimeout: soon, listeners:", 1)
 	}
 	for name, c := range map[string]struct{ edit, want string }{
-		"removed name": {withError("anna"), "anna"},
-		"added name":   {withError("anna, ben, eve"), "anna ben"},
-		"invalid name": {namedClients("subjectAltNames: [anna, b e n]"), ""},
-		"empty list":   {namedClients("subjectAltNames: []"), ""},
+		"removed name":     {withError("anna"), "anna"},
+		"added name":       {withError("anna, ben, eve"), "anna ben"},
+		"invalid name":     {namedClients("subjectAltNames: [anna, b e n]"), ""},
+		"invalid addition": {namedClients("subjectAltNames: [anna, ben, e v e]"), "anna ben"},
+		"empty list":       {namedClients("subjectAltNames: []"), ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			plane := newControlPlane(t, "", nil)
@@ -142,7 +143,7 @@ func TestReplayCannotDecideAfterANameIsRemoved(t *testing.T) {
 		put(t, filepath.Join(dir, "all.yaml"), []byte(site.with("settings", namedClients(fields)).String()))
 	}
 	write("subjectAltNames: [anna, ben]")
-	put(t, filepath.Join(dir, "access.log"), []byte(`{"method":"GET","path":"/","authority":"b.test","response_code":200,"response_flags":"-",`+
+	put(t, filepath.Join(dir, "access.log"), []byte(`{"method":"GET","path":"/","authority":"b.test","requested_server_name":"b.test","response_code":200,"response_flags":"-",`+
 		`"upstream_host":"10.0.0.9:80","upstream_cluster":"web_app_80","downstream_local_address":"10.0.0.1:8443"}`+"\n"))
 	t.Chdir(dir)
 	const commit = "git init -q && git add . && git -c user.name=a -c user.email=a@example.com commit -qm base"

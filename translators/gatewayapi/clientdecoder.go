@@ -138,6 +138,9 @@ func (c *clientSettings) guess(scope settingScope, name string, written yaml.Nod
 		return true
 	}
 	was, wasSet := previous[name]
+	if name == "clientValidation" && dropsNames(was, written) { // The previous value would keep admitting those clients.
+		return false
+	}
 	return wasSet && was.Value != "false" && c.set(scope, name, was) == nil
 }
 

@@ -110,6 +110,27 @@ func isCertificateName(name string) bool {
 	return err == nil || isURI || httptext.CheckHostname(name) == nil
 }
 
+// dropsNames reports whether the subjectAltNames of a clientValidation, which may be invalid, exclude a client that was admits.
+func dropsNames(was, now yaml.Node) bool {
+	before, after := writtenNames(was), writtenNames(now)
+	isDropped := func(name string) bool { return !slices.Contains(after, name) }
+	return after != nil && (before == nil || slices.ContainsFunc(before, isDropped))
+}
+
+// writtenNames returns the readable subjectAltNames, also of a misspelled field. It returns nil only without the field.
+func writtenNames(validation yaml.Node) (names []string) {
+	var fields settingValues
+	_ = validation.Decode(&fields) // Only a mapping has the field.
+	for key, value := range fields {
+		if strings.HasPrefix(strings.ToLower(key), "subjectalt") {
+			var listed []string
+			_ = value.Decode(&listed) // An unreadable list admits no client.
+			names = append(append([]string{}, names...), listed...)
+		}
+	}
+	return names
+}
+
 // UnmarshalYAML rejects unknown fields, which may be further checks such as certificate hashes.
 func (v *listenerValidation) UnmarshalYAML(node *yaml.Node) error {
 	var fields map[string]any

@@ -21,7 +21,7 @@ func (p *pass) requestChanges(a *attachedRoute, l layer) ir.HeaderChanges {
 	for _, h := range secretHeaders(r) {
 		if slices.ContainsFunc(changes.Add, func(later ir.HeaderValue) bool { return later.Append && later.Name == h.Name }) {
 			changes.Remove = append(slices.Clip(changes.Remove), h.Name)
-			p.warnAboutRoute(a, fmt.Sprintf("%s adds a value to %s", l.Origin.Ref, h.Name), "use another header")
+			p.warnAboutRoute(a, fmt.Sprintf("%s does not get its value from a Secret, because %s adds another", h.Name, l.Origin.Ref), "use another header")
 		}
 	}
 	if !slices.ContainsFunc(changes.Add, ir.HeaderValue.FromSecret) {
@@ -68,14 +68,14 @@ func (p *pass) checkSecretHeaders(a *attachedRoute) {
 			return
 		}
 		if traffic.PrintsHeader([]any{r.ResponseHeaders, r.Filters, r.Forward.Clusters}, h.Name) {
-			p.warnAboutRoute(a, "a response header or error page sends the value of "+h.Name+" to clients", "remove its variable %REQ("+h.Name+")%")
+			p.warnAboutRoute(a, "a response header or error page reveals "+h.Name+", whose value is from a Secret", "remove its variable %REQ("+h.Name+")%")
 		}
 	}
 }
 
-func (p *pass) warnAboutRoute(a *attachedRoute, reason, help string) {
+func (p *pass) warnAboutRoute(a *attachedRoute, message, help string) {
 	if source := p.get(a.route.Origins[0]); source != nil {
-		a.diagnostics = append(a.diagnostics, traffic.Ineffective(source, "requestHeaders.fromSecret", reason, help))
+		a.diagnostics = append(a.diagnostics, source.About(snapshot.Warning, traffic.CodeIneffective, "", message, help))
 	}
 }
 
