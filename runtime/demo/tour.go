@@ -68,7 +68,12 @@ func TourGuide(dir string) string {
   git checkout -q manifests && cp .try/gateway-timeout.yaml manifests/
   chancery review --base HEAD
 
-5. Add a kind with a Wasm module. The demo loads it within a few seconds:
+5. Set an Envoy field with a Translator in Rego. Each response then has its x-request-id:
+
+  cp .try/request-id.yaml manifests/
+  curl -i http://music.localhost:8080/store/
+
+6. Add a kind with a Wasm module. The demo loads it within a few seconds:
 
   cp .try/hello.yaml manifests/
   chancery module new hello && make -C hello
