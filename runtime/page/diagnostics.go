@@ -41,6 +41,9 @@ func (v *view) addDiagnostics(all []snapshot.Diagnostic) {
 	v.Errors = len(errors)
 	v.FirstErrors = head(grouped(errors), summaryErrors)
 	slices.SortStableFunc(found, func(a, b snapshot.Diagnostic) int { return cmp.Or(cmp.Compare(a.Severity, b.Severity), a.Compare(b)) })
+	if !v.isPaged("findings") { // The errors of a few teams must not hide a warning about the whole gateway.
+		found = moveToEnd(found, func(d snapshot.Diagnostic) bool { return d.Object.Name != "" || d.Severity == snapshot.Info })
+	}
 	v.Listed = cut(v, "findings", grouped(found))
 	if !v.isPaged("findings") {
 		for i, row := range v.Listed.Rows {

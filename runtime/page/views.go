@@ -103,8 +103,9 @@ func link(q url.Values) string {
 
 // isPaged reports whether the section has pages, and not only its first rows. The results of a search have them in the overview too.
 func (v *view) isPaged(name string) bool {
-	isSearched := name == "findings" && v.Query != "" || name == "routes" && v.Query+v.Host != ""
-	return v.View != "" || isSearched || v.query.Has(sections[name].pageKey)
+	searchesFindings := name == "findings" && v.Query != ""
+	searchesRoutes := name == "routes" && v.Query+v.Host != ""
+	return v.View != "" || searchesFindings || searchesRoutes || v.query.Has(sections[name].pageKey)
 }
 
 // pager leads through a long list.

@@ -103,3 +103,13 @@ func TestExplainedRequestHasTheDenialOfARemovedRoute(t *testing.T) {
 	expectText(t, s, "?url=shop.test/cart/", "Verdict: status 404", "Problem: Mapping/app/cart: no request is served: spec: too slow")
 	expectText(t, s, "?url=shop.test/&client=nowhere", `Invalid request: client address "nowhere"`)
 }
+
+func TestOverviewKeepsAWarningAboutTheGateway(t *testing.T) {
+	t.Parallel()
+	var s State
+	for _, name := range strings.Fields("a b c d e f") {
+		s.Findings = append(s.Findings, snapshot.Diagnostic{Severity: snapshot.Error, Code: testCode, Object: snapshot.Ref{Name: name}, Message: "invalid " + name})
+	}
+	s.Findings = append(s.Findings, snapshot.Diagnostic{Severity: snapshot.Warning, Code: testCode, Message: "the API server is unavailable"})
+	expectText(t, s, "", "the API server is unavailable", "All 7", "!invalid f")
+}
