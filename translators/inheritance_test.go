@@ -85,6 +85,9 @@ func policyFields(t *testing.T) (paths []string) {
 		if slices.Contains([]string{"response", "requestHeaders", "responseHeaders", "grpcWeb"}, name) {
 			continue // TestMessageSettingsAreInherited covers their rules.
 		}
+		if name == "redirect" || name == "accessLog" {
+			continue // They need a redirect and a setting of the installation, which their golden cases have.
+		}
 		if _, whole := policySamples[name]; whole || f.Type.Kind() != reflect.Pointer || f.Type.Elem().Kind() != reflect.Struct {
 			paths = append(paths, name)
 			continue

@@ -227,6 +227,10 @@ var descriptions = map[string]map[string]string{
 		"rewrite.substitution": "Replacement for each match. It can refer to groups as \\1 to \\9. " +
 			"If the pattern starts with ^, a missing leading slash is added to a substitution that is empty, starts with text, " +
 			"or is only the final group (.*) or (/.*)? of the pattern.",
+		"redirect": "Changes the path of an HTTPRoute's RequestRedirect filter that has no path of its own. The query is kept, " +
+			"and so is a path without a match. It does not apply to Chancery's redirect to HTTPS.",
+		"redirect.pattern":      "RE2 regular expression, applied to the path without the query.",
+		"redirect.substitution": "Replacement for each match. It can refer to groups as \\1 to \\9, and cannot have a query.",
 		"response": "Responds without a backend, after the guards. Of the other traffic settings, only cors, " +
 			"responseHeaders and errorPages apply, and so does a route's own CORS setting. The response does not replace ACME " +
 			"challenges or Chancery's probes.",
@@ -346,6 +350,11 @@ var descriptions = map[string]map[string]string{
 		"compression.disabled": "Turns off inherited compression. The default is false.",
 		"bodyLimit":            "Rejects larger request bodies with 413. By default, there is no limit.",
 		"bodyLimit.maxBytes":   "Maximum size of a request body, in bytes.",
+		"bodyLimit.buffer": "Holds a request in Envoy's memory until its body has ended, so that a chunked body gets a Content-Length. " +
+			"It needs a maxBytes of at most 10 MiB, and does not apply to gRPC routes or other HTTP/2 backends. The default is false.",
+		"accessLog": "Reduces the access log of the routes. It needs accessLog.routeLevels in defaults.yaml of the ConfigMap chancery-defaults.",
+		"accessLog.level": "Off logs no requests. Errors logs only those with a status of 400 or more, or with one of Envoy's response flags. " +
+			"All overrides an inherited level, but not that of the installation.",
 
 		"backend": "Configures the connections to the backends, but not to request mirrors or the servers of guards. " +
 			"Policies override it field by field. An invalid field is ignored by itself, so an error inside tls does not turn " +

@@ -54,9 +54,24 @@ func TestEnvoyGatewayModule(t *testing.T) {
 	step("guards", translatedSite.checkGuards)
 	step("logins", translatedSite.checkLogins)
 	step("headers and filters", translatedSite.checkMessages)
+	step("request buffer", translatedSite.checkRequestBuffer)
 	step("unsupported edit", translatedSite.checkUnsupportedEdit)
 	step("broken parent", translatedSite.checkBrokenParent)
 	step("replace and unload", translatedSite.checkReplaceAndUnload)
+}
+
+func (s translatedSite) checkRequestBuffer() {
+	documents := []string{service("length", &newLengthBackend(s.t).backend)}
+	for name, mode := range map[string]string{"buffered": "", "streamed": ", mode: LimitOnly"} {
+		documents = append(documents, routeWithRule(name, "backendRefs: [{name: length, port: 80}]"),
+			document("gateway.envoyproxy.io/v1alpha1", "BackendTrafficPolicy", "app/"+name, "", targetRefs("HTTPRoute/"+name), "requestBuffer: {limit: 1Ki"+mode+"}"))
+	}
+	s.gateway.write("buffers.yaml", join(documents...))
+	defer s.gateway.remove("buffers.yaml")
+	testenv.Eventually(s.t, "the body has a length", func() bool { return s.upload("/buffered", 10, annsPassword...) == "200 10" })
+	if got := s.upload("/streamed", 10, annsPassword...); got != "200 -1" {
+		s.t.Errorf("with LimitOnly, a chunked body gets %q", got)
+	}
 }
 
 func (s translatedSite) install(version string) {

@@ -93,6 +93,7 @@ func samplePairs(pairs []fieldPair, n int) []fieldPair {
 func servePairs(t *testing.T, pairs []fieldPair, samples map[string]pairSample, pods *pairPods, limitPort int) {
 	site := guardedSite{t, porttest.Free(t, 2)}
 	documents := []string{site.listeners(), patientModule, guardSecret(guardKey), serviceOf("spare", pods.backends...),
+		inPlatformNamespace(defaultsMap("accessLog: {routeLevels: true}", "")),
 		inPlatformNamespace(object("RateLimitService", "limits", fmt.Sprintf("service: '127.0.0.1:%d', protocol_version: v3, timeout_ms: 60000", limitPort)))}
 	var routes []*pairRoute
 	for i, pair := range pairs {

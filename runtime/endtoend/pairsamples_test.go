@@ -91,6 +91,9 @@ func pairSamples(t *testing.T) map[string]pairSample {
 		},
 
 		"rewrite": {spec: "rewrite: {pattern: '^/NAME/x$', substitution: /new}", onSuccess: func(x pairExchange) bool { return x.seen.URL.Path == "/new" }},
+		"redirect": { // The routes forward, so no path may change.
+			spec: "redirect: {pattern: '^.*$', substitution: /moved}", onSuccess: func(x pairExchange) bool { return x.seen.URL.Path != "/moved" },
+		},
 		"response": {
 			spec: "response: {status: 200, body: fixed}", withoutBackend: true,
 			onSuccess: func(x pairExchange) bool { return x.body == "fixed" && x.tries == 0 },
@@ -161,6 +164,7 @@ func pairSamples(t *testing.T) map[string]pairSample {
 			spec: "bodyLimit: {maxBytes: 100}", rejected: pairRequest{method: "POST", size: 101}, status: 413,
 			probe: func(r *pairRoute) bool { return r.send(pairRequest{method: "POST", size: 100}).StatusCode == 200 },
 		},
+		"accessLog":              {spec: "accessLog: {level: Errors}", config: `"chancery.log":{"level":"Errors"}`, withoutBackend: true},
 		"backend.connectTimeout": {spec: "backend: {connectTimeout: 82s}", config: `"connect_timeout":"82s"`},
 		"backend.idleTimeout":    {spec: "backend: {idleTimeout: 4s}", config: `"idle_timeout":"4s"`}, // proxyProtocol allows at most 5s.
 		"backend.tcpKeepalive":   {spec: "backend: {tcpKeepalive: {idleTime: 84s}}", config: `"keepalive_time":84`},

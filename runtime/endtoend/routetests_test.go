@@ -195,6 +195,7 @@ func TestRouteTestsPredictEnvoyWithNginxModule(t *testing.T) {
 		"variables": {"temporal-redirect": "$scheme://www.$host$request_uri"},
 		"header":    {"permanent-redirect": "https://new.test/$http_x_language$http_x_absent", "permanent-redirect-code": "308"},
 		"root":      {"app-root": "/login"},
+		"groups":    {"PATH": "/(.*)", "TYPE": "ImplementationSpecific", "use-regex": "true", "permanent-redirect": "https://new.test/to/$1"},
 		"secure":    {"force-ssl-redirect": "true"},
 	}
 	documents := []string{clearTextListener(port), patientModule, service("a", newBackend(t, "a", nil))}

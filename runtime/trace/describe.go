@@ -35,6 +35,9 @@ func Action(r *ir.Route) string {
 		if r.Redirect.PrefixRewrite != nil {
 			add("prefix", *r.Redirect.PrefixRewrite)
 		}
+		if change := r.Redirect.RegexRewrite; change != nil {
+			add("path", change.Pattern+" replaced by "+change.Substitution)
+		}
 		return fmt.Sprintf("redirect %d to %s", r.Redirect.Code, strings.Join(to, ", "))
 	case r.Direct != nil:
 		return fmt.Sprintf("answer %d", r.Direct.Status)

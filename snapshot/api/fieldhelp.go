@@ -26,7 +26,8 @@ var places = []struct {
 		maxTLSVersion mergeSlashes minTLSVersion proxyProtocol resetInvalidStreams stripTrailingHostDot tlsTerminatedPorts
 		trustedHops trustedProxies`)},
 	{"defaults.yaml of the ConfigMap chancery-defaults",
-		strings.Fields("accessLog envoyHeaders http10 ingressDefaults keepRequestId rateLimitServer serverName tracing")},
+		strings.Fields("accessLog clients envoyHeaders http10 ingressDefaults keepRequestId rateLimitServer serverName tracing")},
+	{"the section clients of defaults.yaml of the ConfigMap chancery-defaults", strings.Fields("maxConnectionDuration maxRequestsPerConnection")},
 	{"the chart's values", strings.Fields("platformNamespaces routeMetrics tenancy trafficAttribution zoneRouting")},
 }
 

@@ -27,7 +27,7 @@ func (r *reader) withAttribution(log ir.AccessLog) ir.AccessLog {
 	if fields == nil {
 		fields = r.s.defaults.logFields
 	}
-	return ir.AccessLog{Type: log.Type, Path: log.Path, Level: log.Level, JSON: fields}
+	return ir.AccessLog{Type: log.Type, Path: log.Path, Level: log.Level, RouteLevels: log.RouteLevels, JSON: fields}
 }
 
 // addedLogFields returns the valid entries of a map from log fields to formats. reserved are the fields of traffic attribution.

@@ -52,6 +52,8 @@ type configMapDefaults struct {
 	logFields         map[string]string
 	// logFailedHandshakes is accessLog.failedHandshakes.
 	logFailedHandshakes bool
+	// logRouteLevels is accessLog.routeLevels.
+	logRouteLevels bool
 	// ingressLikeHTTPRoute is set by ingressDefaults: HTTPRoute.
 	ingressLikeHTTPRoute bool
 }
@@ -76,6 +78,7 @@ func (f *FrontEnd) readDefaults(s *settings, o *snapshot.Object, module map[stri
 	s.defaults.ingressLikeHTTPRoute = r.oneOf("ingressDefaults", "HTTPRoute") != ""
 	r.section("accessLog", defaultsReader.readAccessLog)
 	r.section("backends", defaultsReader.readBackends)
+	r.section("clients", defaultsReader.readClients)
 	r.section("rateLimitServer", defaultsReader.readRateLimitServer)
 	r.section("tracing", defaultsReader.readTracing)
 	r.rejectUnknownFields()
@@ -163,6 +166,8 @@ func (r defaultsReader) readAccessLog() {
 		d.logLevel = level
 	}
 	r.flag("failedHandshakes", &d.logFailedHandshakes)
+	r.flag("routeLevels", &d.logRouteLevels)
+	r.s.http.Sources = r.s.http.Sources.With(r.s.defaultsSource("accessLog", "accessLog"))
 	if r.applies("format", "envoy_log_type", "envoy_log_format") {
 		d.logType = strings.ToLower(r.oneOf("format", "Text", "JSON"))
 	}
@@ -187,6 +192,23 @@ func (r defaultsReader) readAccessLog() {
 		r.invalid("fields", "the format Text has no fields", "set format: JSON")
 	}
 	d.logType = cmp.Or(d.logType, "json")
+}
+
+func (r defaultsReader) readClients() {
+	h := r.s.http
+	h.Sources = h.Sources.With(r.s.defaultsSource("clients", "clients"))
+	if n, ok := r.number("maxRequestsPerConnection", 0, math.MaxUint32); ok {
+		h.MaxRequestsPerConnection = uint32(n)
+	}
+	text := "0s"
+	r.text("maxConnectionDuration", &text)
+	age, err := time.ParseDuration(text)
+	isTooShort := age != 0 && age < time.Second // Envoy closes a connection that reaches its age before its first request.
+	if err != nil || isTooShort {
+		r.invalid("maxConnectionDuration", formatValue(text)+" is not a duration of 1s or more", "use a value such as 10m, or 0s for no limit")
+		return
+	}
+	h.MaxConnectionMillis = age.Milliseconds()
 }
 
 func (r defaultsReader) readBackends() {

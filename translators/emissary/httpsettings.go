@@ -112,7 +112,7 @@ var accessLogFields = map[string]string{
 
 // accessLog reads envoy_log_type, envoy_log_path, envoy_log_format and attribution_log_fields.
 func (r *reader) accessLog() {
-	log := ir.AccessLog{Type: "file", Path: "/dev/fd/1", Level: r.s.defaults.logLevel}
+	log := ir.AccessLog{Type: "file", Path: "/dev/fd/1", Level: r.s.defaults.logLevel, RouteLevels: r.s.defaults.logRouteLevels}
 	r.text("envoy_log_path", &log.Path)
 	kind := strings.ToLower(r.oneOf("envoy_log_type", "text", "json", "typed_json", "TEXT", "JSON", "TYPED_JSON"))
 	kind = cmp.Or(kind, r.s.defaults.logType)

@@ -47,7 +47,11 @@ func accessLog(l *ir.AccessLog, f *checks.Errors) *accesslogv3.AccessLog {
 		f.Add(checks.CodeValue, "access_log", "the type %q must be one of file, grpc_http, grpc_tcp", l.Type)
 		return nil
 	}
-	return &accesslogv3.AccessLog{Name: name, Filter: levelFilter(l.Level, f), ConfigType: &accesslogv3.AccessLog_TypedConfig{TypedConfig: f.Pack("access_log", config)}}
+	filter := levelFilter(l.Level, f)
+	if l.RouteLevels {
+		filter = withRouteLevels(filter, f)
+	}
+	return &accesslogv3.AccessLog{Name: name, Filter: filter, ConfigType: &accesslogv3.AccessLog_TypedConfig{TypedConfig: f.Pack("access_log", config)}}
 }
 
 // levelFilter selects the requests of an ir.AccessLog.Level other than "Off".

@@ -29,12 +29,17 @@ func handshakeLog(f *checks.Errors) *accesslogv3.AccessLog {
 	for _, name := range []string{"time", "client", "port", "server_name"} {
 		fields[name] = connectionFields[name]
 	}
-	failed := &celv3.ExpressionFilter{Expression: celTLSError + " || " + celNoFilterChain + " || " + celHandshakeTimeout}
+	log := jsonLog(standardOutput, build.StringStruct(fields), f)
+	log.Filter = expressionFilter(celTLSError+" || "+celNoFilterChain+" || "+celHandshakeTimeout, f)
+	return log
+}
+
+// expressionFilter selects the entries for which a CEL expression is true. An expression that fails counts as false.
+func expressionFilter(expression string, f *checks.Errors) *accesslogv3.AccessLogFilter {
+	config := f.Pack("access_log.filter", &celv3.ExpressionFilter{Expression: expression})
 	filter := &accesslogv3.ExtensionFilter{
 		Name:       "envoy.access_loggers.extension_filters.cel",
-		ConfigType: &accesslogv3.ExtensionFilter_TypedConfig{TypedConfig: f.Pack("access_log.filter", failed)},
+		ConfigType: &accesslogv3.ExtensionFilter_TypedConfig{TypedConfig: config},
 	}
-	log := jsonLog(standardOutput, build.StringStruct(fields), f)
-	log.Filter = &accesslogv3.AccessLogFilter{FilterSpecifier: &accesslogv3.AccessLogFilter_ExtensionFilter{ExtensionFilter: filter}}
-	return log
+	return &accesslogv3.AccessLogFilter{FilterSpecifier: &accesslogv3.AccessLogFilter_ExtensionFilter{ExtensionFilter: filter}}
 }

@@ -9,6 +9,7 @@ import (
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
@@ -43,6 +44,8 @@ func httpManager(c *ir.HTTPChain, quic bool, timeouts ClientTimeouts, slots *sco
 		CommonHttpProtocolOptions: commonOptions(s, f),
 		HttpProtocolOptions:       http1Options(s, f),
 	}
+	// Otherwise Envoy closes an idle HTTP/1 connection at its age, and the client's next request can fail.
+	m.Http1SafeMaxConnectionDuration = s.MaxConnectionMillis > 0
 	if s.RejectEscapedSlashes {
 		m.PathWithEscapedSlashesAction = hcmv3.HttpConnectionManager_REJECT_REQUEST
 	} else if s.RedirectEscapedSlashes {
@@ -94,7 +97,13 @@ func httpManager(c *ir.HTTPChain, quic bool, timeouts ClientTimeouts, slots *sco
 
 // commonOptions returns nil if all options have Envoy's defaults.
 func commonOptions(s *ir.HTTPSettings, f *checks.Errors) *corev3.HttpProtocolOptions {
-	out := &corev3.HttpProtocolOptions{MaxHeadersCount: build.NonZeroUInt32(s.MaxRequestHeaders)}
+	out := &corev3.HttpProtocolOptions{
+		MaxHeadersCount:          build.NonZeroUInt32(s.MaxRequestHeaders),
+		MaxRequestsPerConnection: build.NonZeroUInt32(s.MaxRequestsPerConnection),
+	}
+	if s.MaxConnectionMillis > 0 {
+		out.MaxConnectionDuration = build.Millis(s.MaxConnectionMillis)
+	}
 	if s.IdleTimeoutMillis != nil {
 		out.IdleTimeout = build.Timeout("common_http_protocol_options.idle_timeout", *s.IdleTimeoutMillis, f)
 	}
@@ -105,7 +114,7 @@ func commonOptions(s *ir.HTTPSettings, f *checks.Errors) *corev3.HttpProtocolOpt
 		}
 		out.HeadersWithUnderscoresAction = corev3.HttpProtocolOptions_HeadersWithUnderscoresAction(v)
 	}
-	if out.IdleTimeout == nil && out.MaxHeadersCount == nil && out.HeadersWithUnderscoresAction == 0 {
+	if proto.Size(out) == 0 {
 		return nil
 	}
 	return out

@@ -119,6 +119,7 @@ func (e *Emitter) buildRoute(src, r *ir.Route, missing []string, features []*cac
 	perFilter := filters.OfRoute(r, e.globalFilters, own, &f)
 	w.Route(r, func(name string) bool { return !slices.Contains(missing, name) }, perFilter, filters.WithCORSValues(e.bucketsOf(src, set), r), &f)
 	e.nameSpans(w, r)
+	writeLogLevel(w, r)
 	if e.attribution {
 		e.attribute(w, r, e.rejectionsOf(r, features, set))
 	}

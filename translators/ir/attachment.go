@@ -94,7 +94,7 @@ func CombineGuards(guards []PolicyGuard) []PolicyGuard {
 
 // TrafficSettings are the defaults that a RoutePolicy gives a route and its backends. A nil field is not set.
 type TrafficSettings struct {
-	Rewrite *RegexRewrite
+	Rewrite, Redirect *RegexRewrite
 	// Response has only Direct and the content type in ResponseHeaders.
 	Response                        *Route
 	RequestHeaders, ResponseHeaders *HeaderChanges
@@ -102,6 +102,8 @@ type TrafficSettings struct {
 	Upgrades                        *[]string
 	// GRPCWeb has no configuration if the policy turns the translation off.
 	GRPCWeb *Feature
+	// LogLevel has the values of the API.
+	LogLevel *string
 
 	TimeoutMillis, IdleTimeoutMillis *int64
 	Retry                            *RetryPolicy

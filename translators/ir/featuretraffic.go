@@ -73,7 +73,12 @@ type BodyLimit struct {
 }
 
 // String implements FeatureConfig.
-func (c *BodyLimit) String() string { return fmt.Sprintf("request body limit of %d bytes", c.MaxBytes) }
+func (c *BodyLimit) String() string {
+	if c.Buffer {
+		return fmt.Sprintf("request body limit of %d bytes, with buffering", c.MaxBytes)
+	}
+	return fmt.Sprintf("request body limit of %d bytes", c.MaxBytes)
+}
 
 func (c *BodyLimit) traits() Traits { return Traits{} }
 

@@ -22,6 +22,7 @@ func (b *jsonWriter) route(r *Route) {
 	b.valueIf(r.RequestHeaders.Add != nil || r.RequestHeaders.Remove != nil, `,"requestHeaders":`, &r.RequestHeaders)
 	b.valueIf(r.ResponseHeaders.Add != nil || r.ResponseHeaders.Remove != nil, `,"responseHeaders":`, &r.ResponseHeaders)
 	b.valueIf(r.CORS != nil, `,"cors":`, r.CORS)
+	b.valueIf(r.LogLevel != "", `,"logLevel":`, &r.LogLevel)
 	if r.Own {
 		b.literal(`,"own":true`)
 	}

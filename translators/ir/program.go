@@ -258,6 +258,9 @@ type HTTPSettings struct {
 	LenientHTTP1 bool `json:"lenientHttp1,omitempty"`
 	// RedirectEscapedSlashes redirects a path with %2F or %5C to its unescaped form, unless RejectEscapedSlashes is set.
 	RedirectEscapedSlashes bool `json:"redirectEscapedSlashes,omitempty"`
+	// MaxConnectionMillis and MaxRequestsPerConnection are the age and the count at which Envoy asks a client to reconnect.
+	MaxConnectionMillis      int64  `json:"maxConnectionMillis,omitempty"`
+	MaxRequestsPerConnection uint32 `json:"maxRequestsPerConnection,omitempty"`
 }
 
 // AccessLog is one access log sink. Type is "file", "grpc_http" or "grpc_tcp" (envoy.service.accesslog.v3).
@@ -287,6 +290,8 @@ type AccessLog struct {
 	TypedJSON bool `json:"typedJson,omitempty"`
 	// Level is "Errors" to log only a status of 400 or more or a response flag, "Off" to log nothing, or "" to log everything.
 	Level string `json:"level,omitempty"`
+	// RouteLevels also omits the requests that the logLevel of their route excludes.
+	RouteLevels bool `json:"routeLevels,omitempty"`
 }
 
 // TCPChain proxies a connection to weighted clusters.

@@ -13,6 +13,8 @@ type Route struct {
 	ResponseHeaders HeaderChanges `json:"responseHeaders,omitzero"`
 	// CORS is the route's policy for the CORS filter; nil for none.
 	CORS *CORS `json:"cors,omitempty"`
+	// LogLevel is "Errors" or "Off" if a RoutePolicy reduces the route's access log. It affects only a log with routeLevels.
+	LogLevel string `json:"logLevel,omitempty"`
 	// Own marks a response that the gateway generates itself, such as a redirect to HTTPS or a rejection. The AuthService
 	// and RoutePolicies do not apply to such a route.
 	Own bool `json:"own,omitempty"`
@@ -187,6 +189,8 @@ type Redirect struct {
 	RegexRewrite  *RegexRewrite `json:"regexRewrite,omitempty"`
 	// Code is 301, 302, 303, 307 or 308.
 	Code uint32 `json:"code"`
+	// StripQuery omits the query of the request.
+	StripQuery bool `json:"stripQuery,omitempty"`
 }
 
 // DirectResponse is a fixed response that Envoy sends without calling a backend. Status is 200 to 599.

@@ -154,6 +154,7 @@ func (t *translation) translate(spec *v1alpha1.RoutePolicySpec) outcome {
 func (t *translation) settings(spec *v1alpha1.RoutePolicySpec) {
 	t.policy.Settings = traffic.Translate(t.Checker, spec)
 	t.checkBodyLimit()
+	t.checkLogLevel()
 	t.addBackendCA()
 	t.checkRewriteSize()
 	t.checkIdentityHeaders()

@@ -34,14 +34,36 @@ func accumulates(s ir.TrafficSettings) bool {
 }
 
 func (t *translation) checkRewriteSize() {
-	rewrite := t.policy.Settings.Rewrite
+	s := &t.policy.Settings
+	s.Rewrite = t.withinRegexSize("spec.rewrite.pattern", s.Rewrite)
+	s.Redirect = t.withinRegexSize("spec.redirect.pattern", s.Redirect)
+}
+
+// withinRegexSize returns nil for a rewrite that Envoy would reject.
+func (t *translation) withinRegexSize(path string, rewrite *ir.RegexRewrite) *ir.RegexRewrite {
 	if rewrite == nil {
-		return
+		return nil
 	}
 	if _, err := re2check.Validate(rewrite.Pattern, t.emissary.RegexMaxSize(t.view)); err != nil {
-		t.invalid("spec.rewrite.pattern", err.Error(), "shorten the pattern, or raise regex_max_size in the Module resource")
-		t.policy.Settings.Rewrite = nil
+		t.invalid(path, err.Error(), "shorten the pattern, or raise regex_max_size in the Module resource")
+		return nil
 	}
+	return rewrite
+}
+
+// checkLogLevel drops a level that the platform has not allowed, because a team could hide its traffic with it.
+func (t *translation) checkLogLevel() {
+	level := t.policy.Settings.LogLevel
+	if level == nil || *level == "All" {
+		return
+	}
+	http := t.emissary.Frame(t.object, t.view).Chain.Settings
+	if http != nil && slices.ContainsFunc(http.AccessLogs, func(l ir.AccessLog) bool { return l.RouteLevels }) {
+		return
+	}
+	t.report(snapshot.Warning, traffic.CodeIneffective, "spec.accessLog.level", "ignored: the installation does not let routes reduce the access log",
+		"the platform can set accessLog.routeLevels in defaults.yaml of the ConfigMap chancery-defaults")
+	t.policy.Settings.LogLevel = nil
 }
 
 // checkIdentityHeaders rejects a value for the identity header of a gateway-wide guard. Ignoring it would not be safe, because the

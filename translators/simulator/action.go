@@ -239,7 +239,10 @@ func location(r *ir.Redirect, matched string, x *normalizedRequest) string {
 	default:
 		path = rewrite(x, matched, r.PrefixRewrite, r.RegexRewrite)
 	}
-	return scheme + "://" + host + port + path
+	if r.StripQuery && !strings.Contains(r.Path, "?") {
+		path, _, _ = strings.Cut(path, "?")
+	}
+	return scheme + "://" + host + port + "/" + strings.TrimPrefix(path, "/")
 }
 
 func allowsUpgrade(route *ir.Route, upgrade string) bool {

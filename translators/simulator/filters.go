@@ -23,6 +23,7 @@ type FilterStep struct {
 func filterSteps(p *ir.Program, h *ir.HTTPChain, r *ir.Route) (steps []FilterStep, status uint32, reason string) {
 	steps, rest := featureSteps(r)
 	steps = append(steps, settingSteps(r)...)
+	steps = append(steps, clientSteps(h.Settings)...)
 	for _, f := range h.Filters {
 		if f.Name == ir.FilterRateLimit {
 			steps, rest = append(steps, rest...), nil
@@ -95,7 +96,7 @@ func featureSteps(r *ir.Route) (addresses, rest []FilterStep) {
 	return addresses, rest
 }
 
-// settingSteps describes the route's compression, CORS policy and error pages.
+// settingSteps describes the route's compression, CORS policy, error pages and log level.
 func settingSteps(r *ir.Route) (steps []FilterStep) {
 	if c := compressionOf(r); c != nil && len(c.Encodings) > 0 {
 		steps = append(steps, FilterStep{Name: ir.FilterCompressor, Does: "compresses responses with " + strings.Join(c.Encodings, " or ")})
@@ -118,7 +119,28 @@ func settingSteps(r *ir.Route) (steps []FilterStep) {
 		}
 		steps = append(steps, FilterStep{Name: ir.FilterCustomResponse, Does: "has error pages for " + strings.Join(replaced, ", ")})
 	}
+	if r.LogLevel != "" {
+		steps = append(steps, FilterStep{Name: "accessLog", Does: "has the level " + r.LogLevel})
+	}
 	return steps
+}
+
+// clientSteps describes the limits of a client's connection. s may be nil.
+func clientSteps(s *ir.HTTPSettings) []FilterStep {
+	if s == nil {
+		return nil
+	}
+	var limits []string
+	if s.MaxConnectionMillis > 0 {
+		limits = append(limits, fmt.Sprintf("%d ms", s.MaxConnectionMillis))
+	}
+	if s.MaxRequestsPerConnection > 0 {
+		limits = append(limits, fmt.Sprintf("%d requests", s.MaxRequestsPerConnection))
+	}
+	if limits == nil {
+		return nil
+	}
+	return []FilterStep{{Name: "clients", Does: "asks the client to reconnect after " + strings.Join(limits, " or ")}}
 }
 
 func compressionOf(r *ir.Route) *ir.CompressorRoute {

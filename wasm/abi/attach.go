@@ -15,6 +15,13 @@ const (
 	FeatureQueryHash = "query-hash"
 )
 
+// FeaturePolicyBuffer means that the host accepts bodyLimit.buffer in a RoutePolicy, and FeatureStripQuery that it accepts
+// "stripQuery" in a redirect.
+const (
+	FeaturePolicyBuffer = "policy-buffer"
+	FeatureStripQuery   = "strip-query"
+)
+
 // Attachment selects the routes that a module receives in phase Attach. Every kind in it must also be in Manifest.Reads.
 type Attachment struct {
 	// ExtensionRefs are the kinds that an ExtensionRef filter of an HTTPRoute or GRPCRoute rule may name.

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/wasm/abi"
 	"github.com/chancery-gateway/chancery/wasm/sdk"
 )
 
@@ -25,7 +26,7 @@ func (t *translation) traffic() []object {
 		"circuitBreaker":   ifSet(s.At("circuitBreaker"), t.circuitBreaker),
 		"healthCheck":      t.healthCheck(s.At("healthCheck")),
 		"outlierDetection": ifSet(s.At("healthCheck", "passive"), t.outlierDetection),
-		"bodyLimit":        ifSet(s.At("requestBuffer", "limit"), t.bodyLimit),
+		"bodyLimit":        ifSet(s.At("requestBuffer", "limit"), t.requestBuffer),
 		"compression":      t.compression(),
 		"errorPages":       t.errorPages(s.At("responseOverride")),
 		"upgrades":         t.upgrades(s.At("httpUpgrade")),
@@ -208,6 +209,16 @@ func (t *translation) upgrades(list *sdk.Field) (protocols []string) {
 		t.warn(list, "an HTTPRoute also allows WebSocket, although the list omits it", "reject WebSocket requests in the backend, or list websocket")
 	}
 	return protocols
+}
+
+func (t *translation) requestBuffer(limit *sdk.Field) object {
+	out := t.bodyLimit(limit)
+	buffers := t.spec.At("requestBuffer", "mode").Text() != "LimitOnly"
+	// A host that does not know the field would drop the limit with it.
+	if out != nil && buffers && sdk.HostHas(abi.FeaturePolicyBuffer) {
+		out["buffer"] = true
+	}
+	return out
 }
 
 var sizeUnits = map[string]float64{"": 1, "k": 1e3, "M": 1e6, "G": 1e9, "Ki": 1 << 10, "Mi": 1 << 20, "Gi": 1 << 30}

@@ -83,7 +83,7 @@ func (l *location) rewrite() {
 	if target == "" || target == l.path.Path {
 		return
 	}
-	to, err := parseRewrite("(?i)^(?:"+l.path.Path+").*", target)
+	to, err := parseRewrite(l.wholePathPattern(), target)
 	switch {
 	case err != nil:
 		l.fail(name, err.Error(), "write a path or a URL, with $1 to $9 for the groups of the path")
@@ -93,6 +93,9 @@ func (l *location) rewrite() {
 		f.RegexRewrite = to.RegexRewrite
 	}
 }
+
+// wholePathPattern returns a pattern with the groups of the location's path, which matches the whole path of a request.
+func (l *location) wholePathPattern() string { return "(?i)^(?:" + l.path.Path + ").*" }
 
 // parseRewrite translates the target of a rewrite directive. The pattern must match the whole path. The result has a scheme if
 // the target is a URL.

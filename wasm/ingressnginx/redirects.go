@@ -1,9 +1,12 @@
 package main
 
 import (
+	"errors"
+	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/wasm/abi"
 	"github.com/chancery-gateway/chancery/wasm/sdk"
 )
 
@@ -58,13 +61,51 @@ func (l *location) redirect() {
 			l.warn(name+"-code", "is not a redirect status, so it is ignored", "write a status from 300 to 308")
 			status = fallback
 		}
-		url, err := headerValue(l.text(name))
+		answer := response{status: status}
+		var err error
+		if groupReference.MatchString(l.text(name)) && sdk.HostHas(abi.FeatureStripQuery) {
+			answer.rewrite, err = l.redirectWithGroups(l.text(name), status)
+		} else {
+			answer.url, err = headerValue(l.text(name))
+		}
 		if err != nil {
 			l.fail(name, err.Error(), "see docs/reference/ingress-nginx.md for the supported variables")
 		}
 		l.guarded = true
-		response{status: status, url: url}.applyTo(l.route)
+		answer.applyTo(l.route)
 	}
+}
+
+var (
+	groupReference = regexp.MustCompile(`\$\{?[1-9]`)
+	// fixedOrigin matches the start of a target whose host has no group. A group right after a whole host name begins the path.
+	fixedOrigin = regexp.MustCompile(`^(/[^/]|https?://(\$host|[\w.-]+\.[A-Za-z]+)(:\d+)?(\$\{?[1-9]\}?)+(/|$)|https?://(\$host|[\w.-]+)(:\d+)?/)`)
+)
+
+// redirectWithGroups translates a target with groups of the path. Only Envoy's redirect action can insert them, and that action has
+// fewer statuses and variables than a fixed response.
+func (l *location) redirectWithGroups(target string, status uint32) (*sdk.Redirect, error) {
+	rest, keepsScheme := strings.CutPrefix(target, "$scheme://")
+	if keepsScheme {
+		target = "https://" + rest
+	}
+	switch {
+	case !l.server.regex:
+		return nil, errors.New(`refers to a group of the path, which needs use-regex: "true"`)
+	case !fixedOrigin.MatchString(target):
+		return nil, errors.New("can have groups only in its path, after a fixed host or $host")
+	case strings.Contains(target, "request_uri"):
+		return nil, errors.New("cannot have both groups and $request_uri")
+	case !slices.Contains([]uint32{301, 302, 303, 307, 308}, status):
+		return nil, errors.New("has groups, so its status must be 301, 302, 303, 307 or 308")
+	}
+	to, err := parseRewrite(l.wholePathPattern(), target)
+	to.Code = status
+	to.StripQuery = true // Unlike a rewrite, nginx's return directive drops the query.
+	if keepsScheme {
+		to.Scheme = ""
+	}
+	return &to, err
 }
 
 // applyResponses puts the responses of snippets in front of the route.

@@ -135,7 +135,9 @@ type Redirect struct {
 	PrefixRewrite *string       `json:"prefixRewrite,omitzero"`
 	RegexRewrite  *RegexRewrite `json:"regexRewrite,omitzero"`
 	Code          uint32        `json:"code,omitzero"`
-	Unknown       `json:"-"`
+	// StripQuery omits the query of the request. It requires HostHas(abi.FeatureStripQuery).
+	StripQuery bool `json:"stripQuery,omitzero"`
+	Unknown    `json:"-"`
 }
 
 // DirectResponse answers without a backend.

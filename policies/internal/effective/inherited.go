@@ -58,7 +58,7 @@ func (b *builder) inheritedFields(r builtRoute) (set fieldSet) {
 // appliesTo reports whether another object can change the field of the route. Most settings need a backend.
 func appliesTo(r builtRoute, field string) bool {
 	switch field {
-	case "cleartext", "rate_limit", "header_changes", "error_pages":
+	case "cleartext", "rate_limit", "header_changes", "error_pages", "access_log":
 		return true
 	}
 	return controlsAccess(field) || r.Action == "forward"

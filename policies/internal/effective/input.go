@@ -61,6 +61,7 @@ type Route struct {
 
 	Response   *Response   `json:"response,omitzero" doc:"Fixed response of a RoutePolicy"`
 	ErrorPages []ErrorPage `json:"error_pages" doc:"One entry for each replaced status, from errorPages or error_response_overrides"`
+	AccessLog  string      `json:"access_log,omitzero" oneof:"Errors Off" doc:"Level to which a RoutePolicy reduces the access log. Absent if the route has the installation's level"`
 	GRPCWeb    bool        `json:"grpc_web" doc:"True if gRPC-Web requests are translated to gRPC"`
 
 	CORS           *CORS           `json:"cors,omitzero" doc:"Absent without a CORS policy"`

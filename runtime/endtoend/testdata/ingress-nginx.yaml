@@ -93,6 +93,18 @@ redirects:
   - [/other, 307]
   - [/no-service, 301]
   report: ["5 warning spec.rules[0].http.paths[0].backend.service"]
+redirect-groups:
+  ingresses:
+  - {PATH: "/old/([0-9]+)/(.*)", TYPE: ImplementationSpecific, use-regex: true, permanent-redirect: "https://new.test/$2/$1"}
+  - {PATH: "/same(/.*)", TYPE: ImplementationSpecific, temporal-redirect: "$scheme://$host$1", temporal-redirect-code: 307}
+  - {PATH: "/host/(.*)", TYPE: ImplementationSpecific, permanent-redirect: "https://$1.new.test/"}
+  - {PATH: "/query/(.*)", TYPE: ImplementationSpecific, permanent-redirect: "https://new.test/?id=$1"}
+  requests:
+  - ["/old/7/a/b?q=1", 301, "< location: https://new.test/a/b/7"]
+  - ["/same/x?q=1", 307, "< location: http://redirect-groups.test/x"]
+  - [/host/a, 503]
+  - [/query/a, 503]
+  report: ["2 error permanent-redirect", "3 error permanent-redirect"]
 
 backends:
   ingresses:

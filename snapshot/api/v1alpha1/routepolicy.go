@@ -53,8 +53,9 @@ type RoutePolicySpec struct {
 	// SkipAuthenticationFrom lists the client address ranges that skip the authentication of this policy, and of no other.
 	SkipAuthenticationFrom []string `json:"skipAuthenticationFrom,omitempty"`
 
-	// Traffic settings that change requests and responses. An invalid Rewrite, Response or RequestHeaders fails like a guard.
+	// Traffic settings that change requests and responses. An invalid Rewrite, Redirect, Response or RequestHeaders fails like a guard.
 	Rewrite         *Rewrite       `json:"rewrite,omitempty"`
+	Redirect        *Rewrite       `json:"redirect,omitempty"`
 	Response        *Response      `json:"response,omitempty"`
 	RequestHeaders  *HeaderChanges `json:"requestHeaders,omitempty"`
 	ResponseHeaders *HeaderChanges `json:"responseHeaders,omitempty"`
@@ -73,6 +74,7 @@ type RoutePolicySpec struct {
 	CORS               *CORS               `json:"cors,omitempty"`
 	Compression        *Compression        `json:"compression,omitempty"`
 	BodyLimit          *BodyLimit          `json:"bodyLimit,omitempty"`
+	AccessLog          *AccessLog          `json:"accessLog,omitempty"`
 	Backend            *Backend            `json:"backend,omitempty"`
 }
 
@@ -101,6 +103,7 @@ var Fields = []Field{
 	{Path: "skipAuthenticationFrom", Class: ClassExemption},
 
 	{Path: "rewrite", Class: ClassStrictSetting, Supplies: []string{"rewrite"}},
+	{Path: "redirect", Class: ClassStrictSetting},
 	{Path: "response", Class: ClassStrictSetting, Supplies: []string{"response", "status"}},
 	{Path: "requestHeaders", Class: ClassStrictSetting, Supplies: []string{"header_changes"}, FreeText: true,
 		Secrets: []string{"fromSecret.secretRef"}},
@@ -120,6 +123,7 @@ var Fields = []Field{
 	{Path: "cors", Class: ClassTrafficSetting, Supplies: []string{"cors"}},
 	{Path: "compression", Class: ClassTrafficSetting, Supplies: []string{"compression"}},
 	{Path: "bodyLimit", Class: ClassTrafficSetting, Supplies: []string{"body_limit_bytes"}},
+	{Path: "accessLog", Class: ClassTrafficSetting, Supplies: []string{"access_log"}},
 	{Path: "backend.connectTimeout", Class: ClassTrafficSetting, Supplies: []string{"connect_timeout_ms"}},
 	{Path: "backend.idleTimeout", Class: ClassTrafficSetting, Supplies: []string{"backends.idle_timeout_ms"}},
 	{Path: "backend.tcpKeepalive", Class: ClassTrafficSetting, Supplies: []string{"backends.tcp_keepalive"}},
@@ -454,4 +458,6 @@ type Compression struct {
 // BodyLimit rejects larger request bodies with 413.
 type BodyLimit struct {
 	MaxBytes int64 `json:"maxBytes"`
+	// Buffer holds the request until its body has ended, so that a chunked body gets a Content-Length.
+	Buffer bool `json:"buffer,omitempty"`
 }

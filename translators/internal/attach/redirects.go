@@ -1,12 +1,60 @@
 package attach
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/internal/traffic"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
+
+// applyRedirect gives a RequestRedirect filter the path of the narrowest policy, unless the filter has its own.
+func (a *attachedRoute) applyRedirect() {
+	r := a.route
+	if !acceptsRedirectPath(r) {
+		return
+	}
+	for _, l := range slices.Backward(a.settings) {
+		if l.Settings.Redirect != nil && l.hasSettingsFor(r) {
+			r.Redirect = new(*r.Redirect) // Other listeners share the original.
+			r.Redirect.RegexRewrite = l.Settings.Redirect
+			r.Sources = r.Sources.With(ir.Source{Field: "requestRedirect.path", Object: l.Origin.Ref, At: "spec.redirect"})
+			return
+		}
+	}
+}
+
+func acceptsRedirectPath(r *ir.Route) bool {
+	to := r.Redirect
+	if to == nil || r.Own || cmp.Or(r.Origins...).Kind != "HTTPRoute" {
+		return false
+	}
+	return to.Path == "" && to.PrefixRewrite == nil && to.RegexRewrite == nil
+}
+
+// reportUnusedRedirects warns about each policy on routes whose redirect changes none of them.
+func (p *pass) reportUnusedRedirects() {
+	isUsed := map[*snapshot.Object]bool{}
+	for _, a := range p.routes {
+		for _, l := range a.layers {
+			if l.Settings.Redirect == nil || l.isBorrowed() {
+				continue
+			}
+			// A narrower policy may supply the path, a closed route may redirect once it is fixed, and a Gateway may get further routes.
+			source, _ := a.route.Sources.Of("requestRedirect.path")
+			mayApply := source.At == "spec.redirect" || a.route.Rejects() || l.isInherited()
+			isUsed[l.Origin] = isUsed[l.Origin] || mayApply
+		}
+	}
+	for policy, used := range isUsed {
+		if !used {
+			p.result.Diagnostics = append(p.result.Diagnostics, policy.About(snapshot.Warning, traffic.CodeIneffective, "spec.redirect",
+				"has no effect, because none of the policy's routes has a RequestRedirect filter without a path",
+				"add that filter to an HTTPRoute's rule, or use rewrite to change the path that a backend receives"))
+		}
+	}
+}
 
 // reportRedirectsOnly warns about each policy that needs a backend, although all of its routes redirect or respond directly.
 func (p *pass) reportRedirectsOnly() {
@@ -32,7 +80,7 @@ func (p *pass) reportRedirectsOnly() {
 	}
 	for policy := range unused {
 		p.result.Diagnostics = append(p.result.Diagnostics, policy.Origin.About(snapshot.Warning, traffic.CodeIneffective, "",
-			"globalRateLimit and traffic settings other than response, responseHeaders, errorPages and the cors of a response have no effect, "+
+			"globalRateLimit and traffic settings other than response, redirect, responseHeaders, errorPages, accessLog and the cors of a response have no effect, "+
 				"because the policy's routes redirect or respond directly",
 			"remove them, or attach the policy to a route with a backend"))
 	}
@@ -45,6 +93,7 @@ func respondsItself(r *ir.Route) bool { return r.Forward == nil && !r.Rejects() 
 func needsBackend(p *ir.RoutePolicy, r *ir.Route) bool {
 	s := p.Settings
 	s.Response, s.ResponseHeaders, s.ErrorPages = nil, nil, nil
+	s.Redirect, s.LogLevel = nil, nil
 	if r.HasPolicyResponse() {
 		s.CORS = nil
 	}

@@ -49,6 +49,23 @@ func (a *attachedRoute) applyResponses() {
 	r.Filters = filters
 }
 
+// applyLogLevel leaves a route that a policy closes fully logged, so that the outage can be seen.
+func (a *attachedRoute) applyLogLevel() {
+	r := a.route
+	var level *string
+	for _, l := range a.settings {
+		if l.Settings.LogLevel != nil && l.hasSettingsFor(r) {
+			level = l.Settings.LogLevel
+		}
+	}
+	isClosed := r.Direct != nil && r.Direct.Reason == ir.ReasonInvalidPolicy
+	if level == nil || *level == "All" || isClosed {
+		return
+	}
+	r.LogLevel = *level
+	a.recordSetting("accessLog", func(s *ir.TrafficSettings) bool { return s.LogLevel == level })
+}
+
 // recordSetting makes the policy that has the applied value the source of a setting.
 func (a *attachedRoute) recordSetting(field string, hasValue func(*ir.TrafficSettings) bool) {
 	for _, l := range a.settings {

@@ -36,6 +36,8 @@ func (p *pass) attach(r *ir.Route, allLayers, settings []layer) *attachedRoute {
 	p.checkAllowLists(a)
 	p.checkLogins(a)
 	a.applyResponses()
+	a.applyRedirect()
+	a.applyLogLevel()
 	p.checkAuthBody(a)
 	p.applyHeaders(a)
 	if a.route.Forward != nil && len(r.Origins) > 0 {

@@ -155,6 +155,7 @@ func (s *Stage) Apply(objects *snapshot.Snapshot, linked *ir.Program, requests [
 		return false
 	})
 	p.reportRedirectsOnly()
+	p.reportUnusedRedirects()
 	p.result.Program = s.tables.Listeners(p.result.Program, p.guardStreams)
 	p.addBackends()
 	p.findClosedChains()

@@ -175,6 +175,9 @@ func (d *setting[From, To]) mapNumbers(s *values, f NumberFunc) {
 
 // Apply applies the settings to c, which is a copy of one of the route's clusters. If c is nil, it applies them to the route.
 func (r *Route) Apply(s values, c *ir.Cluster) {
+	if c == nil {
+		s.BodyLimit = r.limitForProtocol(&s)
+	}
 	for _, d := range settings {
 		d.apply(&s, r, c)
 	}

@@ -79,7 +79,7 @@ func setCompression(r *Route, c *ir.CompressorRoute) {
 
 func bodyLimit(t policyfield.Checker, path string, c *v1alpha1.BodyLimit) *ir.Feature {
 	t.Number(path+".maxBytes", &c.MaxBytes, 1, math.MaxUint32)
-	return &ir.Feature{Origins: []ir.Origin{t.Policy}, At: path, BodyLimit: &ir.BodyLimit{MaxBytes: c.MaxBytes}}
+	return &ir.Feature{Origins: []ir.Origin{t.Policy}, At: path, BodyLimit: &ir.BodyLimit{MaxBytes: c.MaxBytes, Buffer: c.Buffer}}
 }
 
 // isWrittenBodyLimit is false for a Wasm module's default, which names an annotation that the route's object lacks.
@@ -92,17 +92,46 @@ func (r *Route) isWrittenBodyLimit(f *ir.Feature) bool {
 // maxBufferedBody bounds the memory of one request, as in the ingress-nginx Wasm module.
 const maxBufferedBody = 10 << 20
 
+func isBuffered(f *ir.Feature) bool { return f.BodyLimit != nil && f.BodyLimit.Buffer }
+
+func withBuffer(limit *ir.Feature, buffers bool) *ir.Feature {
+	if limit.BodyLimit.Buffer == buffers {
+		return limit
+	}
+	limit = new(*limit)
+	limit.BodyLimit = &ir.BodyLimit{MaxBytes: limit.BodyLimit.MaxBytes, Buffer: buffers}
+	return limit
+}
+
+// limitForProtocol returns the body limit of s, without its buffer if the route is meant for gRPC. A gRPC client that keeps its
+// stream open until it gets a reply would hang. Outside of a GRPCRoute, only a backend with HTTP/2 indicates gRPC.
+func (r *Route) limitForProtocol(s *values) *ir.Feature {
+	if s.BodyLimit == nil || !isBuffered(s.BodyLimit) {
+		return s.BodyLimit
+	}
+	version := policyfield.ValueOr(s.HTTPVersion, "")
+	declaresHTTP2 := r.Cluster != nil && r.Cluster.HTTP2
+	switch {
+	case declaresHTTP2, version == "HTTP2":
+		r.ineffective("bodyLimit.buffer", "the backend uses HTTP/2, on which a buffer would stop gRPC streams, so only maxBytes applies",
+			"give this route a bodyLimit without buffer")
+		return withBuffer(s.BodyLimit, false)
+	case version == "Client", version == "Negotiated":
+		r.ineffective("bodyLimit.buffer", "with backend.httpVersion "+version+", the route can carry gRPC streams, which hang in the buffer",
+			"serve gRPC from its own route, and set backend.httpVersion: HTTP1 for this one")
+	}
+	return s.BodyLimit
+}
+
 // setBodyLimit replaces a default limit. If that buffers the body, so does the new one, because the backend needs a Content-Length.
 func setBodyLimit(r *Route, limit *ir.Feature) {
-	buffers := slices.ContainsFunc(r.Features, func(f *ir.Feature) bool { return f.BodyLimit != nil && f.BodyLimit.Buffer })
+	buffers := isBuffered(limit) || slices.ContainsFunc(r.Features, isBuffered)
 	if buffers && limit.BodyLimit.MaxBytes > maxBufferedBody {
 		r.Diagnostics = append(r.Diagnostics, r.Source.About(snapshot.Warning, CodeIneffective, "",
 			"bodyLimit of a RoutePolicy is too large for request buffering, so a chunked body reaches the backend without Content-Length",
 			"lower maxBytes to 10 MiB, or turn buffering off if the backend reads chunked bodies"))
-	} else if buffers {
-		limit = new(*limit)
-		limit.BodyLimit = &ir.BodyLimit{MaxBytes: limit.BodyLimit.MaxBytes, Buffer: true}
+		buffers = false
 	}
 	others := slices.DeleteFunc(slices.Clone(r.Features), func(f *ir.Feature) bool { return f.BodyLimit != nil })
-	r.Features = append(others, limit)
+	r.Features = append(others, withBuffer(limit, buffers))
 }

@@ -29,6 +29,27 @@ var errorPagesSetting = &setting[[]v1alpha1.ErrorPage, ir.ErrorResponses]{
 	translate: errorPages,
 }
 
+var redirectSetting = &setting[v1alpha1.Rewrite, ir.RegexRewrite]{
+	path: "spec.redirect",
+	from: func(s *spec) *v1alpha1.Rewrite { return s.Redirect },
+	to:   func(s *values) **ir.RegexRewrite { return &s.Redirect },
+	translate: func(t policyfield.Checker, path string, c *v1alpha1.Rewrite) *ir.RegexRewrite {
+		if strings.Contains(c.Substitution, "?") {
+			t.Invalid(path+".substitution", `a redirect cannot add a query, because Envoy appends the client's query with a second "?"`, "put the value in the path")
+		}
+		return rewrite(t, path, c)
+	},
+}
+
+var logLevelSetting = &setting[v1alpha1.AccessLog, string]{
+	path: "spec.accessLog",
+	from: func(s *spec) *v1alpha1.AccessLog { return s.AccessLog },
+	to:   func(s *values) **string { return &s.LogLevel },
+	translate: func(t policyfield.Checker, path string, c *v1alpha1.AccessLog) *string {
+		return new(t.OneOf(path+".level", string(c.Level), "All", "Errors", "Off"))
+	},
+}
+
 const (
 	// maxBody is Envoy's limit for a direct response. It bounds error pages too, because each route has a copy of them.
 	maxBody        = 4096

@@ -15,6 +15,7 @@ import (
 
 var settings = []declaration{
 	rewriteSetting, responseSetting, requestHeadersSetting, responseHeadersSetting, errorPagesSetting, upgradesSetting, grpcWebSetting,
+	redirectSetting, logLevelSetting,
 	&setting[string, int64]{
 		path:      "spec.timeouts.request",
 		from:      func(s *spec) *string { return nonEmpty(policyfield.ValueOr(s.Timeouts, v1alpha1.Timeouts{}).Request) },
@@ -138,7 +139,7 @@ var settings = []declaration{
 			return nil, slices.ContainsFunc(r.Features, r.isWrittenBodyLimit)
 		},
 		numbers: func(x *ir.Feature, f NumberFunc) {
-			x.BodyLimit = &ir.BodyLimit{MaxBytes: f("max_body_bytes", x.BodyLimit.MaxBytes)}
+			x.BodyLimit = &ir.BodyLimit{MaxBytes: f("max_body_bytes", x.BodyLimit.MaxBytes), Buffer: x.BodyLimit.Buffer}
 		},
 		route: setBodyLimit,
 	},

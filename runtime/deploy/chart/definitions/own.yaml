@@ -593,6 +593,14 @@ spec:
             spec:
               description: A RoutePolicy attaches guards and traffic settings to routes, Hosts and Gateways.
               properties:
+                accessLog:
+                  description: Reduces the access log of the routes. It needs accessLog.routeLevels in defaults.yaml of the ConfigMap chancery-defaults.
+                  properties:
+                    level:
+                      description: Off logs no requests. Errors logs only those with a status of 400 or more, or with one of Envoy's response flags. All overrides an inherited level, but not that of the installation.
+                      x-kubernetes-preserve-unknown-fields: true
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
                 apiKey:
                   description: Requires one of the API keys in a Secret.
                   nullable: true
@@ -826,6 +834,9 @@ spec:
                 bodyLimit:
                   description: Rejects larger request bodies with 413. By default, there is no limit.
                   properties:
+                    buffer:
+                      description: Holds a request in Envoy's memory until its body has ended, so that a chunked body gets a Content-Length. It needs a maxBytes of at most 10 MiB, and does not apply to gRPC routes or other HTTP/2 backends. The default is false.
+                      type: boolean
                     maxBytes:
                       description: Maximum size of a request body, in bytes.
                       type: integer
@@ -1412,6 +1423,17 @@ spec:
                     maxEjectionPercent:
                       description: Percentage of the endpoints that can be ejected. One endpoint always can. The default is 10, or 50 with --zone-routing.
                       type: integer
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                redirect:
+                  description: Changes the path of an HTTPRoute's RequestRedirect filter that has no path of its own. The query is kept, and so is a path without a match. It does not apply to Chancery's redirect to HTTPS.
+                  properties:
+                    pattern:
+                      description: RE2 regular expression, applied to the path without the query.
+                      type: string
+                    substitution:
+                      description: Replacement for each match. It can refer to groups as \1 to \9, and cannot have a query.
+                      type: string
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 requestHeaders:

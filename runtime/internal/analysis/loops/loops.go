@@ -15,7 +15,8 @@ import (
 
 var (
 	codeRedirect = snapshot.Notice.Code("CH-LINK-043", "A route redirects to itself",
-		"The location of a redirect gets the same redirect. Usually, a redirect to HTTPS also attaches to the HTTPS listener, or a load balancer ends TLS in front of it.",
+		"The location of a redirect gets the same redirect. Usually, a redirect to HTTPS also attaches to the HTTPS listener, or a load balancer ends TLS in front of it. "+
+			"With the redirect of a RoutePolicy, the route may also match a path that the pattern does not change.",
 		"Use the client setting httpsRedirect, attach the route only to the HTTP listener with sectionName, or change its target.")
 	codeSignIn = snapshot.Notice.Code("CH-ATTACH-113", "A sign-in page is behind its own guard",
 		"An external auth guard redirects to a sign-in URL whose route has the same guard. Unless the auth server admits that URL, no client can sign in.",
@@ -64,7 +65,7 @@ func Find(s *snapshot.Snapshot, p *ir.Program) []snapshot.Diagnostic {
 						f.checkSignIn(url, exampleRequest(l, c, v, r))
 					}
 					if mayLoop(c, r) {
-						f.checkRedirect(c, r, exampleRequest(l, c, v, r))
+						f.checkRedirects(c, r, exampleRequest(l, c, v, r))
 					}
 				}
 			}
@@ -135,6 +136,16 @@ func (f *finder) follow(url string) (to destination) {
 func (d destination) isServedFor(first simulator.Request) bool {
 	isLocal := d.isNamed || d.host == first.Host
 	return isLocal && d.Matched != nil
+}
+
+// checkRedirects also tries a longer path if the redirect has a pattern, because a path without a match stays as it is.
+func (f *finder) checkRedirects(c *ir.FilterChain, r *ir.Route, request simulator.Request) {
+	f.checkRedirect(c, r, request)
+	isPrefix := r.Match.PathKind == ir.PathPrefix || r.Match.PathKind == ir.PathSegments
+	if isPrefix && r.Redirect.RegexRewrite != nil {
+		request.Path = strings.TrimSuffix(request.Path, "/") + "/any-path"
+		f.checkRedirect(c, r, request)
+	}
 }
 
 func (f *finder) checkRedirect(c *ir.FilterChain, r *ir.Route, request simulator.Request) {

@@ -33,7 +33,7 @@ var exemptFields = map[string]string{
 
 // publicFields lists, by type, the text fields that a description may show.
 var publicFields = map[string]string{
-	"Match": "PathKind Path", "ValueMatch": "Name Kind", "HeaderChanges": "Remove", "HeaderValue": "Name",
+	"Route": "LogLevel", "Match": "PathKind Path", "ValueMatch": "Name Kind", "HeaderChanges": "Remove", "HeaderValue": "Name",
 	"Forward": "PrefixRewrite HostRewrite Priority Upgrades", "RegexRewrite": "Pattern Substitution", "RetryPolicy": "On",
 	"HashPolicy": "Header Query", "HashCookie": "Name Path", "Redirect": "Scheme Host Path PrefixRewrite", "DirectResponse": "Reason",
 	"CORS": "Origins OriginRegex Methods Headers ExposeHeaders MaxAge", "RateLimitAction": "Kind Key Value Header", "CompressorRoute": "Encodings",

@@ -41,7 +41,7 @@ const (
 // namedAsInJSON lists the public fields that need no entry in fields.
 var namedAsInJSON = map[string]string{
 	"Forward":            "Retry Priority",
-	"Redirect":           "Scheme Port",
+	"Redirect":           "Scheme Port StripQuery",
 	"RegexRewrite":       "Pattern",
 	"RetryPolicy":        "BackoffMillis Idempotent MaxBodyBytes",
 	"Mirror":             "KeepHost RequestHeaders",
@@ -85,7 +85,7 @@ var namedAsInJSON = map[string]string{
 	"TrustedProxies":     "Header",
 	"HTTPSettings": "UseRemoteAddress ServerName StripMatchingHostPort MergeSlashes AllowChunkedLength ProperCase HeaderCaseOverrides " +
 		"HeadersWithUnderscoresAction ForwardClientCertDetails SetCurrentClientCertDetails LenientHTTP1 RedirectEscapedSlashes",
-	"AccessLog":   "Type Path LogName FlushMillis FlushBytes RequestHeaders ResponseHeaders Trailers TypedJSON Level",
+	"AccessLog":   "Type Path LogName FlushMillis FlushBytes RequestHeaders ResponseHeaders Trailers TypedJSON Level RouteLevels",
 	"ExtAuthz":    "GRPC RequestHeaders AnswerHeaders StatusOnError",
 	"RateLimit":   "Domain TimeoutMillis Authority ResourceExhausted",
 	"Compressor":  "MemoryLevel WindowBits MinContentLength ContentTypes DisableOnETag RemoveAcceptEncoding Level Strategy",
@@ -98,6 +98,7 @@ var namedAsInJSON = map[string]string{
 var fields = map[string]field{
 	"Route.Redirect":              {name: "requestRedirect"},
 	"Route.Direct":                {name: "response", effect: Guard},
+	"Route.LogLevel":              {name: "accessLog.level"},
 	"Route.Own":                   {name: "generated"},
 	"Forward.PrefixRewrite":       {name: "urlRewrite.path.replacePrefixMatch", form: pathOrURL},
 	"Forward.RegexRewrite":        {name: "rewrite"},
@@ -249,6 +250,8 @@ var fields = map[string]field{
 	"HTTPSettings.MaxRequestHeadersKB":       {effect: Limit},
 	"HTTPSettings.MaxRequestHeaders":         {effect: Limit},
 	"HTTPSettings.IdleTimeoutMillis":         {},
+	"HTTPSettings.MaxConnectionMillis":       {name: "clients.maxConnectionDuration"},
+	"HTTPSettings.MaxRequestsPerConnection":  {name: "clients.maxRequestsPerConnection"},
 	"HTTPSettings.AccessLogs":                {name: "accessLog"},
 	"AccessLog.Cluster":                      {name: "service", form: clusterName},
 	"AccessLog.Format":                       {form: hidden},

@@ -61,6 +61,7 @@ var moduleFields = []moduleField{
 	{"keepRequestId", "preserve_external_request_id"},
 	{"http10", "enable_http10"},
 	{"lenientHttp1", ""},
+	{"clients", ""},
 	{"useRemoteAddress", "use_remote_address"},
 	{"accessLog", "envoy_log_format envoy_log_type envoy_log_path"},
 }

@@ -3,6 +3,7 @@ package routetest
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -78,7 +79,25 @@ func (r *Replay) notes() (notes []string) {
 	if r.base != nil {
 		notes = append(notes, r.notesOnConditions()...)
 	}
+	reduced := r.now.reducedLogs()
+	if r.base != nil {
+		reduced = listset.Union(reduced, r.base.reducedLogs()...)
+	}
+	slices.Sort(reduced)
+	add(len(reduced) > 0, "The log can lack requests of these routes, because a RoutePolicy sets their accessLog.level: "+strings.Join(reduced, ", ")+".")
 	return notes
+}
+
+// reducedLogs names the rules that have a log level, each with its level.
+func (s *Side) reducedLogs() []string {
+	rules := map[string]bool{}
+	for route := range ir.AllRoutes(s.program.RouteConfigs) {
+		if route.LogLevel != "" {
+			object, field := sourceOfRoute(route)
+			rules[strings.TrimSpace(object.String()+" "+field)+" ("+route.LogLevel+")"] = true
+		}
+	}
+	return slices.Collect(maps.Keys(rules))
 }
 
 // notesOnConditions names the rules that differ from the base, and that match a part of the request that the log lacks.

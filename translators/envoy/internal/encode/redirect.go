@@ -28,6 +28,9 @@ func (w *Writer) redirectAction(n protowire.Number, r *ir.Redirect, f *checks.Er
 		f.Add(checks.CodeValue, "redirect.response_code", "%d must be one of 301, 302, 303, 307, 308", r.Code)
 	}
 	w.number(fieldRedirectCode, uint64(code))
+	if r.StripQuery {
+		w.number(fieldRedirectStripQuery, 1)
+	}
 	w.number(fieldRedirectPort, uint64(r.Port))
 	if r.HTTPS {
 		w.explicitNumber(fieldRedirectHTTPS, 1)

@@ -28,6 +28,7 @@ const (
 	fieldRedirectCode          = 3
 	fieldRedirectHTTPS         = 4
 	fieldRedirectPrefixRewrite = 5
+	fieldRedirectStripQuery    = 6
 	fieldRedirectScheme        = 7
 	fieldRedirectPort          = 8
 	fieldRedirectRegexRewrite  = 9

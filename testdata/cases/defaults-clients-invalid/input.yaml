@@ -1,0 +1,28 @@
+# An invalid limit is no limit, and the other one applies.
+{apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {name: chancery}, spec: {controllerName: chancery.dev/gateway-controller}}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: Gateway
+metadata: {name: edge, namespace: default}
+spec:
+  gatewayClassName: chancery
+  listeners:
+  - {name: http, port: 80, protocol: HTTP, allowedRoutes: {namespaces: {from: All}}}
+---
+{apiVersion: v1, kind: Service, metadata: {name: web, namespace: shop}, spec: {ports: [{port: 80}]}}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata: {name: web, namespace: shop}
+spec:
+  parentRefs: [{name: edge, namespace: default}]
+  hostnames: [shop.test]
+  rules:
+  - {name: a, matches: [{path: {value: /a}}], backendRefs: [{name: web, port: 80}]}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: chancery-defaults, namespace: default}
+data:
+  defaults.yaml: |
+    clients: {maxConnectionDuration: 10ms, maxRequestsPerConnection: 1000}
