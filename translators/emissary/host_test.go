@@ -106,6 +106,7 @@ func TestHostTLS(t *testing.T) {
 		{"bad anchors", `tlsSecret: {name: s}, tls: {ca_secret: ca}`, []string{tls, secretDoc("app/ca", "Opaque", "other", "x")}, "", "error CH-TLS-003 spec.tls.ca_secret"},
 		{"required without anchors", `tlsSecret: {name: s}, tls: {cert_required: true}`, []string{tls}, "", "error CH-TLS-006 spec.tls.cert_required"},
 		{"no revocation list", `tlsSecret: {name: s}, tls: {ca_secret: ca, crl_secret: crl}`, []string{tls, ca}, "", "error CH-TLS-001 spec.tls.crl_secret"},
+		{"secret and files", `tlsSecret: {name: s}, tls: {cert_chain_file: /c.pem, private_key_file: /k.pem}`, []string{tls}, "", "error CH-TLS-006 spec.tls.cert_chain_file"},
 		{"settings without certificate", `tls: {min_tls_version: v1.2}`, nil, "", "error CH-TLS-006 spec.tls"},
 		{"name that SNI cannot tell", `hostname: "foo.*", tlsSecret: {name: s}`, []string{tls}, "", "error CH-HOST-001 spec.hostname"},
 	} {
