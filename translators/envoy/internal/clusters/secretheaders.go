@@ -11,7 +11,6 @@ import (
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	genericv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/http/injected_credentials/generic/v3"
 
-	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
@@ -20,6 +19,9 @@ import (
 
 // A header from a Secret is set by a filter of the cluster. After a filter of the listener, the value would reach the rate limit
 // server, every mirror, and another team's backend if an auth server's header changes the route.
+
+// headerValueKey is the Key of each ir.HeaderValue's SecretRef. The back end may not import it from the API types.
+const headerValueKey = "header-value"
 
 // secretHeaderFilters returns the upstream filters that set the headers. They read SDS, so a rotation leaves the cluster as it is.
 func secretHeaderFilters(c *ir.Cluster, f *checks.Errors) (filters []*hcmv3.HttpFilter) {
@@ -41,9 +43,9 @@ func secretHeaderFilters(c *ir.Cluster, f *checks.Errors) (filters []*hcmv3.Http
 
 // HeaderSecret returns the SDS resource with the value of a header, or nil if the Secret was read for something else.
 func HeaderSecret(s *ir.Secret) *ir.Resource {
-	if !strings.HasSuffix(s.Name, ":"+v1alpha1.KeyHeaderValue) {
+	if !strings.HasSuffix(s.Name, ":"+headerValueKey) {
 		return nil
 	}
 	// With the final line break of a file, Envoy 1.36 responds with 503.
-	return guards.GenericSecret(s.Name, bytes.TrimSpace(s.Data[v1alpha1.KeyHeaderValue]))
+	return guards.GenericSecret(s.Name, bytes.TrimSpace(s.Data[headerValueKey]))
 }
