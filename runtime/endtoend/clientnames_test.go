@@ -118,6 +118,7 @@ func TestBrokenClientSettingsDoNotKeepARemovedName(t *testing.T) {
 		"added name":       {withError("anna, ben, eve"), "anna ben"},
 		"invalid name":     {namedClients("subjectAltNames: [anna, b e n]"), ""},
 		"invalid addition": {namedClients("subjectAltNames: [anna, ben, e v e]"), "anna ben"},
+		"unindented list":  {strings.Replace(namedClients("NAMES"), ", NAMES}", "}, subjectAltNames: [anna]", 1), ""},
 		"empty list":       {namedClients("subjectAltNames: []"), ""},
 	} {
 		t.Run(name, func(t *testing.T) {

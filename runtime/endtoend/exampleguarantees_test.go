@@ -246,8 +246,9 @@ var guaranteeExceptions = map[string]func(d deviation) bool{
 	},
 	"Ambiguous edit": func(d deviation) bool {
 		isWithdrawn := slices.ContainsFunc(d.diagnostics, func(x snapshot.Diagnostic) bool { return x.Code.ID == "CH-PROOF-016" })
-		hasOwnDecoder := d.isIn(clientFile + `\.`) // It takes the previous value of each setting.
-		return d.intended != nil && isWithdrawn && !hasOwnDecoder && d.concernsRequest()
+		// The decoder of client settings takes the previous value of each. An unreadable name, however, may be a revoked one.
+		takesPrevious := d.isIn(clientFile+`\.`) && !d.isIn(`subjectAltNames`)
+		return d.intended != nil && isWithdrawn && !takesPrevious && d.concernsRequest()
 	},
 	"Hidden setting": func(d deviation) bool {
 		hidesSetting := d.kind == wrongSyntax || d.isIn(`yaml$`)

@@ -115,7 +115,8 @@ func (d *clientDecoder) decode(c *clientSettings, scope settingScope, path strin
 		if err == nil {
 			continue
 		}
-		isRepaired := d.isDraft && c.guess(scope|inGateway, closestSetting(name), values[name], previous)
+		// Misplaced names can exclude any client, so no guess is safe.
+		isRepaired := d.isDraft && !isNamesField(name) && c.guess(scope|inGateway, closestSetting(name), values[name], previous)
 		if isRepaired {
 			continue
 		}
@@ -146,6 +147,9 @@ func (c *clientSettings) guess(scope settingScope, name string, written yaml.Nod
 
 // closestSetting returns the setting that a name is or misspells, or "".
 func closestSetting(name string) (closest string) {
+	if isNamesField(name) {
+		return "clientValidation"
+	}
 	best := len(name)/4 + 1
 	for _, known := range sortedKeys(declaredFields) {
 		if distance := levenshtein.ComputeDistance(strings.ToLower(name), strings.ToLower(known)); distance < best {

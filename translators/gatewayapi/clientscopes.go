@@ -117,12 +117,15 @@ func dropsNames(was, now yaml.Node) bool {
 	return after != nil && (before == nil || slices.ContainsFunc(before, isDropped))
 }
 
+// isNamesField reports whether a key is subjectAltNames, or a misspelling of it.
+func isNamesField(key string) bool { return strings.HasPrefix(strings.ToLower(key), "subjectalt") }
+
 // writtenNames returns the readable subjectAltNames, also of a misspelled field. It returns nil only without the field.
 func writtenNames(validation yaml.Node) (names []string) {
 	var fields settingValues
 	_ = validation.Decode(&fields) // Only a mapping has the field.
 	for key, value := range fields {
-		if strings.HasPrefix(strings.ToLower(key), "subjectalt") {
+		if isNamesField(key) {
 			var listed []string
 			_ = value.Decode(&listed) // An unreadable list admits no client.
 			names = append(append([]string{}, names...), listed...)
