@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 )
 
@@ -46,6 +47,10 @@ func TestCompareExplainsAnEdit(t *testing.T) {
 		return own(limit(header)) + samplePolicy("Gateway", "g", limit("x-all")) + "---\n{apiVersion: v1, kind: ConfigMap, " +
 			"metadata: {name: chancery-defaults, namespace: default}, data: {defaults.yaml: 'rateLimitServer: {url: \"http://limits.test\"}'}}\n"
 	}
+	fromSecret := func(value string) string {
+		return own("requestHeaders: {fromSecret: [{name: x-key, secretRef: {name: token}}]}") +
+			"---\n{apiVersion: v1, kind: Secret, metadata: {name: token, namespace: default}, stringData: {header-value: " + marker + value + "}}\n"
+	}
 	const (
 		route    = "HTTPRoute/default/r"
 		atRoot   = route + " (a.test, prefix /)"
@@ -65,8 +70,8 @@ func TestCompareExplainsAnEdit(t *testing.T) {
 		"guard that moves":   {own("ipAllow: [10.0.0.0/8]"), sampleRoute("") + samplePolicy("Gateway", "g", "ipAllow: [10.0.0.0/8]"), nil},
 		"rejecting change first": {own("timeouts: {request: 5s, idle: 9s}"), own("timeouts: {request: 6s, idle: 8s}"), []string{
 			atRoot, "timeouts.idle: 9s -> 8s, " + byPolicy + "timeouts.idle" + rejects, atRoot, "timeouts.request: 5s -> 6s, " + byPolicy + "timeouts.request"}},
-		"narrower path": {paths("/"), paths("/a"), []string{route + " (a.test, path /a)", "matches.path: Prefix / -> PathPrefix /a, from " + route + " spec.rules[0].matches[0].path" + rejects}},
-		"wider path":    {paths("/a"), paths("/"), []string{atRoot, "matches.path: PathPrefix /a -> Prefix /, from " + route + " spec.rules[0].matches[0].path"}},
+		"narrower path": {paths("/"), paths("/a"), []string{route + " (a.test, path /a)", "matches.path: PathPrefix / -> PathPrefix /a, from " + route + " spec.rules[0].matches[0].path" + rejects}},
+		"wider path":    {paths("/a"), paths("/"), []string{atRoot, "matches.path: PathPrefix /a -> PathPrefix /, from " + route + " spec.rules[0].matches[0].path"}},
 		"lost match":    {paths("/a", "/b"), paths("/a"), []string{route, "matches: removes path /b, from " + route + rejects}},
 		"covered match": {paths("/a", "/a/b"), paths("/a"), []string{route, "matches: removes path /a/b, from " + route}},
 		"new match":     {paths("/a"), paths("/a", "/b"), []string{route, "matches: adds path /b, from " + route}},
@@ -85,6 +90,10 @@ func TestCompareExplainsAnEdit(t *testing.T) {
 			"externalAuth.forwardAuth: true -> (unset), was " + byPolicy + "externalAuth",
 			"externalAuth.requestHeaders: cookie -> (unset), was " + byPolicy + "externalAuth",
 			"externalAuth.failOpen: true -> (unset), was " + byPolicy + "externalAuth.failOpen"}},
+		"rotated header": {fromSecret("1"), fromSecret("2"), []string{atRoot,
+			"requestHeaders.fromSecret.x-key.secretRef.content: the hidden value changes, from Secret/default/token"}},
+		"body of a response": {own("response: {status: 200, body: a}"), own("response: {status: 200, body: b}"), []string{atRoot,
+			"response.body: the hidden value changes, " + byPolicy + "response.body"}},
 		"TCP backend": {stream("web"), stream("canary"), []string{"TCPMapping/default/r", "backendRefs: removes web:80; adds canary:80, from TCPMapping/default/r spec.service"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -160,6 +169,44 @@ func TestListenerSettingIsListedOnce(t *testing.T) {
 	want := []string{"Listeners of 2 objects: Gateway/default/g, Listener/default/l", "serverName: a -> b, from Module/default/ambassador spec.config.server_name"}
 	if got := planOf(t, named("a"), named("b")); !slices.Equal(got, want) {
 		t.Errorf("got:\n%s", strings.Join(got, "\n"))
+	}
+}
+
+func TestClientSettingsNameTheirConfigMap(t *testing.T) {
+	t.Parallel()
+	cert, key := testenv.Certificate{Names: []string{"a.test"}}.Issue()
+	const https = "port: 8443, protocol: HTTPS, tls: {certificateRefs: [{name: tls}]}"
+	site := func(settings string) string {
+		return objecttest.Manifest("Gateway", "default/edge", "gatewayClassName: c, infrastructure: {parametersRef: {group: '', kind: ConfigMap, name: clients}}, "+
+			"listeners: [{name: partner, hostname: a.test, "+https+"}, {name: other, hostname: b.test, "+https+"}]") +
+			fmt.Sprintf("---\n{apiVersion: v1, kind: Secret, metadata: {name: tls, namespace: default}, stringData: {tls.crt: %q, tls.key: %q}}\n", cert, key) +
+			fmt.Sprintf("---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: clients, namespace: default}, data: {ca.crt: %q, client.yaml: %q}}\n", cert, settings) +
+			strings.NewReplacer("{name: g}", "{name: edge}", "a.test", "a.test, b.test").Replace(sampleRoute(""))
+	}
+	validation := func(fields string) string {
+		return "clientValidation: {caCertificateRefs: [{kind: ConfigMap, name: clients}], " + fields + "}"
+	}
+	before := compileSample(t, site("{}"))
+	for settings, fields := range map[string]string{
+		"listeners: {other: {" + validation("subjectAltNames: [b]") + "}, partner: {" + validation("subjectAltNames: [a]") + "}}": "listeners.other.clientValidation.subjectAltNames " +
+			"listeners.partner.clientValidation.subjectAltNames listeners.partner.clientValidation.caCertificateRefs listeners.partner.clientValidation",
+		"listeners: {partner: {" + validation("mode: AllowInsecureFallback") + "}}":                                 "listeners.partner.clientValidation.mode",
+		"{trustedHops: 1, ports: {8443: {trustedHops: 2}}}":                                                         "ports.8443.trustedHops",
+		"{minTLSVersion: '1.1', maxTLSVersion: '1.2', ciphers: [ECDHE-RSA-AES256-GCM-SHA384], alpnProtocols: [h2]}": "minTLSVersion maxTLSVersion ciphers alpnProtocols",
+		"{trustedProxies: [10.0.0.0/8], clientAddressHeader: x-real-ip}":                                            "trustedProxies clientAddressHeader",
+		"{proxyProtocol: true, stripTrailingHostDot: true, mergeSlashes: true, escapedSlashes: Reject}":             "proxyProtocol stripTrailingHostDot mergeSlashes escapedSlashes",
+		"{headersWithUnderscores: Reject, resetInvalidStreams: true, idleTimeout: 9s, healthPath: /up}":             "headersWithUnderscores resetInvalidStreams idleTimeout healthPath",
+		"{bufferLimitBytes: 65536, maxRequestHeaders: 50, maxRequestHeadersKB: 30}":                                 "bufferLimitBytes maxRequestHeaders maxRequestHeadersKB",
+	} {
+		sources := map[string]string{}
+		for _, c := range Compare(before, compileSample(t, site(settings))) {
+			sources[c.Source.Object.String()+" "+c.Source.Field] += c.Field + " "
+		}
+		for field := range strings.FieldsSeq(fields) {
+			if sources["ConfigMap/default/clients data.client.yaml."+field] == "" {
+				t.Errorf("%s is not the source of a change: %q", field, sources)
+			}
+		}
 	}
 }
 

@@ -40,6 +40,10 @@ func (c *comparer) clusterDiffers(old ir.Cluster, now *ir.Cluster) bool {
 	if tls := now.TLS; tls != nil && (c.changedSecrets[tls.Certificate] || c.changedSecrets[tls.Validation]) {
 		return true
 	}
+	hasChangedValue := func(h ir.HeaderValue) bool { return c.changedSecrets[h.SecretRef.ID()] }
+	if slices.ContainsFunc(now.SecretHeaders, hasChangedValue) {
+		return true
+	}
 	old.Origins = now.Origins // They list the routes that share the cluster.
 	return !reflect.DeepEqual(&old, now)
 }
@@ -156,14 +160,18 @@ func (c *comparer) compareListeners() {
 			if oldChain == nil || isUnchanged {
 				continue
 			}
-			// A port's clear-text chain serves all of its hosts, whereas a TLS chain belongs to one Host or Gateway.
-			owner := first(l.Origins)
-			if chain.TLS != nil && len(chain.Origins) > 0 {
-				owner = chain.Origins[0]
-			}
 			for _, g := range c.groupsOf(differences(c.old.Listener(oldListener, oldChain), c.now.Listener(l, chain)), true) {
-				g.add(c.now.written(owner), "", chain.Match.ServerNames...)
+				g.add(c.now.written(ownerOf(l, chain)), "", chain.Match.ServerNames...)
 			}
 		}
 	}
+}
+
+// ownerOf returns the object of a filter chain's settings. A port's clear-text chain serves all of its hosts, whereas a TLS chain
+// belongs to one Host or Gateway.
+func ownerOf(l *ir.Listener, chain *ir.FilterChain) snapshot.Ref {
+	if chain.TLS != nil && len(chain.Origins) > 0 {
+		return chain.Origins[0]
+	}
+	return first(l.Origins)
 }

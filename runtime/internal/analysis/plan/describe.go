@@ -92,6 +92,10 @@ func (d *Describer) Listener(l *ir.Listener, chain *ir.FilterChain) []Setting {
 	if chain.TCP != nil {
 		c.value(p.named("accessLog"), chain.TCP.AccessLogs)
 	}
+	for i := range c.settings {
+		c.settings[i].origin.listener = l
+		c.settings[i].origin.chain = chain
+	}
 	return c.finish()
 }
 
@@ -129,7 +133,11 @@ func selectsHosts(condition ir.ValueMatch) bool {
 var pathTypes = map[ir.PathKind]string{ir.PathSegments: "PathPrefix", ir.PathPrefix: "Prefix", ir.PathExact: "Exact", ir.PathRegex: "RegularExpression"}
 
 func (c *collector) match(p place, m *ir.Match) {
-	path := cmp.Or(pathTypes[m.PathKind], string(m.PathKind)) + " " + m.Path
+	kind := m.PathKind
+	if kind == ir.PathPrefix && m.Path == "/" { // Both kinds match every path, so the front ends use this one for "PathPrefix /".
+		kind = ir.PathSegments
+	}
+	path := cmp.Or(pathTypes[kind], string(kind)) + " " + m.Path
 	if m.IgnoreCase {
 		path += " (case-insensitive)"
 	}
@@ -186,13 +194,26 @@ func (d *Describer) feature(f *ir.Feature) []Setting {
 	c, p := d.start(f.Origins)
 	p.origin.at = f.At
 	p.instance = p.origin.object.String() + " " + f.At
-	c.members(p, f)
+	if awaitsAllClients(f) {
+		list := c.add(p.below(fields["AddressRules.Allow"]), "(no client until a Policy supplies the named lists)")
+		list.Items = []string{} // The first range then only adds clients.
+	} else {
+		c.members(p, f)
+	}
 	skip := field{name: "skipAuthenticationFrom", effect: Exemption}
 	if f.LocalRateLimit != nil {
 		skip.name = "localRateLimit.skipFrom"
 	}
 	c.value(p.below(skip), f.SkipFrom)
 	return c.settings
+}
+
+// awaitsAllClients reports whether a feature is an allow list that has only the placeholder for its named lists.
+func awaitsAllClients(f *ir.Feature) bool {
+	if !f.AwaitsLists() || f.Addresses == nil {
+		return false
+	}
+	return len(f.Addresses.Allow) == 1 && f.Addresses.Allow[0].IsPlaceholder()
 }
 
 func (c *collector) forward(p place, r *ir.Route) {

@@ -28,6 +28,9 @@ type origin struct {
 	route   *ir.Route
 	cluster *ir.Cluster
 	global  *ir.HTTPSettings
+	// listener and chain are set for the settings of a listener.
+	listener *ir.Listener
+	chain    *ir.FilterChain
 	// isDefault is set for a value that the back end or Envoy adds.
 	isDefault bool
 }
@@ -118,6 +121,9 @@ func (d *Describer) sourceOf(s Setting) Source {
 	if d == nil || s.origin.isDefault {
 		return Source{}
 	}
+	if source, exists := d.clientSource(s.origin); exists {
+		return d.located(source)
+	}
 	var source Source
 	switch o := s.origin; {
 	case o.global != nil:
@@ -203,22 +209,11 @@ func (d *Describer) globalSource(o origin) Source {
 	// Each record names the active ConfigMap, whether or not that has the record's key.
 	for _, row := range moduleFields {
 		record, isRecorded := o.global.Sources.Of(row.field)
-		if key := moduleFields[i].field; isRecorded && d.hasDefault(record.Object, key) {
+		if key := moduleFields[i].field; isRecorded && d.settingsFile(record.Object, api.KeyDefaults)[key] != nil {
 			return Source{Object: record.Object, Field: "data." + api.KeyDefaults + "." + key}
 		}
 	}
 	return Source{}
-}
-
-// hasDefault reports whether defaults.yaml of a ConfigMap has a top-level key.
-func (d *Describer) hasDefault(ref snapshot.Ref, key string) bool {
-	o := d.object(ref)
-	if o == nil {
-		return false
-	}
-	configMap, isConfigMap := o.Spec.(*snapshot.ConfigMap)
-	var values map[string]any
-	return isConfigMap && manifest.DecodeSettings(configMap.Data[api.KeyDefaults], &values) == nil && values[key] != nil
 }
 
 // hasCeiling reports whether a merge policy has replaced the value. That includes the values of features, such as a body limit.

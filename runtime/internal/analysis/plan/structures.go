@@ -49,6 +49,8 @@ func (c *collector) structure(p place, value any) {
 			c.value(at.below(field{name: "values", form: hidden}), h.Values)
 			c.value(at.below(field{name: "suffixes", form: hidden}), h.Suffixes)
 		}
+	case ir.RateLimitAction:
+		c.descriptorEntry(p, v)
 	case ir.CORS:
 		v.Origins = slices.Clone(v.Origins)
 		for _, pattern := range v.OriginRegex {
@@ -148,6 +150,18 @@ func (c *collector) headerChanges(p place, changes ir.HeaderChanges) {
 		at.instance = strings.ToLower(name)
 		c.add(at, at.instance).origin.field += "." + at.instance
 	}
+}
+
+// descriptorEntry describes an entry of a global rate limit. Users select its kind by the field that they set.
+func (c *collector) descriptorEntry(p place, entry ir.RateLimitAction) {
+	switch entry.Kind {
+	case ir.RateLimitGeneric, ir.RateLimitHeader: // The value or the header follows.
+	case ir.RateLimitRemoteAddress:
+		c.add(p.named("clientAddress"), "true")
+	default: // Only the labels of a Mapping have the other kinds, under these names.
+		c.add(p.named(string(entry.Kind)), "true")
+	}
+	c.members(p, entry)
 }
 
 // errorPages joins the rules that differ only in their status.
