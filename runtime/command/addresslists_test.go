@@ -112,3 +112,12 @@ func TestIPRulesOmitThePlaceholderBesideOtherRanges(t *testing.T) {
 	expectCommand(t, "", "check site.yaml", 0, ": 0.0.0.0/32 end")
 	expectCommand(t, "", "check site.yaml lists.yaml", 0, ": 10.1.0.0/16 end")
 }
+
+func TestWiderNamedListNamesItsPolicy(t *testing.T) {
+	site := listsSite + adminPolicy("clients", "office", "")
+	enterRepository(t, "old.yaml", site+officeList, "new.yaml", site+strings.Replace(officeList, "10.1.0.0/16", "10.0.0.0/8", 1))
+	out := expectCommand(t, "", "diff --access old.yaml new.yaml", 1, "edit: spec.parameters.lists.office[0] of Policy/lists")
+	if strings.Contains(out, "allow-lists-applied") {
+		t.Errorf("the unedited RoutePolicy is a cause in\n%s", out)
+	}
+}

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 
+	policy "github.com/chancery-gateway/chancery/policies/api"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -36,13 +38,49 @@ type causes struct {
 func newCauses(old, now *translators.Result) causes {
 	c := causes{old: old, now: now, changed: map[snapshot.Ref][]snapshot.Ref{}, edited: map[snapshot.Ref]Edit{}}
 	written := sync.OnceValue(func() []snapshot.Change { return now.Snapshot.Changes(old.Snapshot) })
+	mutators := sync.OnceValue(func() map[snapshot.Ref][]snapshot.Ref { return c.editedMutators(written()) })
 	for _, change := range now.Admitted.Changes(old.Admitted) {
 		if o := cmp.Or(change.New, change.Old); differs(change.Old, change.New) {
 			c.changed[o.Ref] = c.sourcesOf(o, written)
+			if c.isUnedited(o.Ref) && mutators()[o.Ref] != nil {
+				c.changed[o.Ref] = mutators()[o.Ref]
+			}
 			c.all = append(c.all, c.changed[o.Ref]...)
 		}
 	}
 	return c
+}
+
+// isUnedited reports whether both inputs have the same version of an object, before any mutation.
+func (c causes) isUnedited(ref snapshot.Ref) bool {
+	old := c.old.Snapshot.Get(ref.GroupKind(), ref.Namespace, ref.Name)
+	now := c.now.Snapshot.Get(ref.GroupKind(), ref.Namespace, ref.Name)
+	return old != nil && now != nil && !differs(old, now)
+}
+
+// editedMutators returns, by object, the edited Policies that set one of its fields in either result.
+func (c causes) editedMutators(written []snapshot.Change) map[snapshot.Ref][]snapshot.Ref {
+	edited := map[string][]snapshot.Ref{}
+	for _, change := range written {
+		if ref := change.Ref(); ref.GroupKind() == policy.KindPolicy && differs(change.Old, change.New) {
+			edited[ref.Name] = append(edited[ref.Name], ref)
+		}
+	}
+	mutators := map[snapshot.Ref][]snapshot.Ref{}
+	for _, d := range slices.Concat(c.old.Diagnostics, c.now.Diagnostics) {
+		if d.Code == nil || !problem.IsFieldSetByPolicy(d.Code) {
+			continue
+		}
+		name := d.Policy[strings.LastIndex(d.Policy, "/")+1:] // The ID of a tenant's Policy is "TENANT/NAME".
+		for _, ref := range edited[name] {
+			mutators[d.Object] = append(mutators[d.Object], ref)
+		}
+	}
+	for object, refs := range mutators {
+		slices.SortFunc(refs, snapshot.Ref.Compare)
+		mutators[object] = slices.Compact(refs)
+	}
+	return mutators
 }
 
 // sourcesOf returns the objects that the user has edited to change an object. If the source of a generated object is unchanged, those
