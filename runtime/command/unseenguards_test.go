@@ -26,6 +26,24 @@ func TestUnusableSecretHidesNoEdit(t *testing.T) {
 	expectCommand(t, "", "check open.yaml", 1, "Secret wiki/tls", "4 objects read")
 }
 
+func TestClosedListenerDoesNotRemoveItsSecret(t *testing.T) {
+	cert, key := testenv.Certificate{Names: []string{"wiki.example.com"}}.Issue()
+	secret := yamlObject("v1", "Secret", "namespace: wiki, name: tls", fmt.Sprintf("type: kubernetes.io/tls\nstringData: {tls.crt: %q, tls.key: %q}", cert, key))
+	site := func(settings string) string {
+		return yamlObject(gatewayV1, "Gateway", "name: edge, namespace: wiki",
+			"spec: {gatewayClassName: chancery, infrastructure: {parametersRef: {group: '', kind: ConfigMap, name: clients}}, "+
+				"listeners: [{name: l, port: 8443, protocol: HTTPS, tls: {certificateRefs: [{name: tls}]}}]}") +
+			yamlObject("v1", "ConfigMap", "name: clients, namespace: wiki", "data: {client.yaml: '"+settings+"'}") +
+			strings.Replace(wikiRoute, "namespace: edge", "namespace: wiki", 1) + wikiService
+	}
+	enterRepository(t, "old.yaml", site("{}")+secret, "typo.yaml", site("listeners: {l: {clientValidation: {ca: x}}}")+secret, "removed.yaml", site("{}"))
+	const note = "is removed but still in use"
+	expectCommand(t, "", "diff --access old.yaml removed.yaml", 0, note)
+	if out := expectCommand(t, "", "diff --access old.yaml typo.yaml", 0); strings.Contains(out, note) {
+		t.Errorf("the unchanged Secret is reported in\n%s", out)
+	}
+}
+
 func TestSkipOfGuardThatIsKeptElsewhereIsGap(t *testing.T) {
 	office := yamlObject(chanceryV1alpha1, "RoutePolicy", "name: office, namespace: edge",
 		"spec: {targetRefs: [{group: gateway.networking.k8s.io, kind: Gateway, name: edge}], ipAllow: [192.0.2.1], optionalGuards: [ipAllow]}")

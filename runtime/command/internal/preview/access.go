@@ -231,10 +231,12 @@ func (c *Comparison) UncomparedEdits() (notes []snapshot.Diagnostic) {
 			notes = append(notes, o.About(snapshot.Info, codeUnserved, "", o.Ref.String()+text, ""))
 		}
 		changedGroups[o.Group] = true
+		// A placeholder also replaces a Secret of the input, if an error is about it.
+		isRemoved := isAbsent(c.now.Input.Get(o.GroupKind(), o.Namespace, o.Name))
 		switch {
 		case find.IsRelease(o.GroupKind()) && !c.now.Input.IsFollowed():
 			note(" changed, but the routes that it creates are not in the input")
-		case o.Assumed && !change.Old.Assumed:
+		case o.Assumed && !change.Old.Assumed && isRemoved:
 			note(" is removed but still in use, so it is assumed to exist")
 		}
 	}

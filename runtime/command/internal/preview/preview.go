@@ -138,6 +138,9 @@ func secretsBehind(s *snapshot.Snapshot, d snapshot.Diagnostic) (secrets []snaps
 	if o == nil || d.Severity != snapshot.Error || !reportsMissingObject(d) {
 		return nil
 	}
+	if problem.IsClosedByClientSettings(d.Code) { // Its field is the whole listener, but the certificate is not the cause.
+		return nil
+	}
 	for _, to := range references.WithSettings(s, o) {
 		if to.To.GroupKind() == snapshot.KindSecret && overlaps(d.Path, to.Path) {
 			secrets = append(secrets, to.To)

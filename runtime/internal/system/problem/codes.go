@@ -74,6 +74,9 @@ func IsInvalidBackend(c *snapshot.Code) bool { return c.ID == "CH-GATEWAY-008" }
 // IsInvalidClientSettings selects an error in a Gateway's client settings.
 func IsInvalidClientSettings(c *snapshot.Code) bool { return c.ID == "CH-GATEWAY-021" }
 
+// IsClosedByClientSettings selects a listener that is closed because of an error in its Gateway's client settings.
+func IsClosedByClientSettings(c *snapshot.Code) bool { return c.ID == "CH-GATEWAY-043" }
+
 // IsRegoDenial selects a result of a Rego translator's rule deny.
 func IsRegoDenial(c *snapshot.Code) bool { return c.ID == "CH-WASM-082" }
 
