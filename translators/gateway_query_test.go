@@ -2,6 +2,7 @@ package translators_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -33,5 +34,35 @@ func TestExactQueryMatchesAlsoMatchEncodedValues(t *testing.T) {
 				expectRoutes(t, r, "a.test/?user="+value+" => "+want)
 			}
 		})
+	}
+}
+
+func TestDiagnosticsOmitRegexesOfHeadersAndQueries(t *testing.T) {
+	t.Parallel()
+	for expr, reason := range map[string]string{
+		`TOKEN(`:          "missing closing )",
+		`[TOKEN`:          "missing closing ]",
+		`TOKEN\x{100}`:    "invalid escape sequence; Envoy",
+		`TOKEN[a-z]{999}`: "too large for Envoy",
+	} {
+		route := func(kind, field string) string {
+			match := fmt.Sprintf("{%s: [{name: a, type: RegularExpression, value: '%s'}]}", field, expr)
+			return resource(kind, "app/r", "parentRefs: [{name: main, namespace: edge}], rules: [{matches: ["+match+"]}]")
+		}
+		mapping := func(field string) string {
+			return resource("Mapping", "app/r", fmt.Sprintf("hostname: a.test, prefix: /, service: web, %s: {a: '%s'}", field, expr))
+		}
+		for _, object := range []string{
+			route("HTTPRoute", "headers"), route("HTTPRoute", "queryParams"), route("GRPCRoute", "headers"),
+			mapping("regex_headers"), mapping("regex_query_parameters"),
+		} {
+			got := ""
+			for _, d := range newScenario(t, openGateway+object).last.Diagnostics {
+				got += d.Message + "\n"
+			}
+			if strings.Contains(got, "TOKEN") || !strings.Contains(got, reason) {
+				t.Errorf("want %q without the value for\n%s\ngot\n%s", reason, object, got)
+			}
+		}
 	}
 }

@@ -50,7 +50,7 @@ func (l *translation) match(spec *api.MappingSpec) ir.Match {
 		sortMatches(m.Query)
 		for i := range m.Query {
 			if m.Query[i].Kind == ir.ValueRegex {
-				l.regex("spec.regex_query_parameters["+m.Query[i].Name+"]", m.Query[i].Value)
+				l.valueRegex("spec.regex_query_parameters["+m.Query[i].Name+"]", m.Query[i].Value)
 			}
 			if m.Query[i].Name == "" {
 				l.fail(codeMappingValue, "spec.query_parameters", "a parameter's name is missing", "")
@@ -83,7 +83,7 @@ func (l *translation) headerMatches(out []ir.ValueMatch, spec *api.MappingSpec) 
 		field := "spec.headers["
 		if out[i].Kind == ir.ValueRegex && out[i].Name != ":method" {
 			field = "spec.regex_headers["
-			l.regex(field+out[i].Name+"]", out[i].Value)
+			l.valueRegex(field+out[i].Name+"]", out[i].Value)
 		}
 		if err := httptext.CheckMatchName(out[i].Name); err != nil {
 			l.fail(codeMappingHeader, field+out[i].Name+"]", err.Error(), "")
@@ -98,11 +98,20 @@ func sortMatches(ms []ir.ValueMatch) {
 	})
 }
 
+const regexHelp = "use RE2 syntax; for a larger size, raise regex_max_size in the Module resource"
+
+// valueRegex validates the regular expression of a header or query match. The message omits it, because it can have a credential.
+func (l *translation) valueRegex(path, expr string) {
+	if _, err := re2check.Validate(expr, l.set.regexMaxSize); err != nil {
+		l.fail(codeMappingRegex, path, "the value is not a valid regular expression: "+re2check.WithoutText(err), regexHelp)
+	}
+}
+
 // regex validates a regular expression and returns the number of capture groups.
 func (l *translation) regex(path, expr string) int {
 	groups, err := re2check.Validate(expr, l.set.regexMaxSize)
 	if err != nil {
-		l.fail(codeMappingRegex, path, fmt.Sprintf("%q is not a valid regular expression: %s", httptext.Clip(expr), err), "use RE2 syntax; for a larger size, raise regex_max_size in the Module resource")
+		l.fail(codeMappingRegex, path, fmt.Sprintf("%q is not a valid regular expression: %s", httptext.Clip(expr), err), regexHelp)
 	}
 	return groups
 }

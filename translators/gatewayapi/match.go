@@ -162,15 +162,27 @@ func (b *matchBuilder) fail(field, message, help string) {
 
 // regex validates a regular expression.
 func (b *matchBuilder) regex(field, expr string) {
-	_, err := re2check.Validate(expr, b.translation.frontEnd.emissary.RegexMaxSize(b.translation.view))
+	if help, err := b.checkRegex(expr); err != nil {
+		b.fail(field, fmt.Sprintf("%q is not a valid regular expression: %s", expr, err), help)
+	}
+}
+
+// valueRegex validates the regular expression of a header or query match. The message omits it, because it can have a credential.
+func (b *matchBuilder) valueRegex(field, expr string) {
+	if help, err := b.checkRegex(expr); err != nil {
+		b.fail(field, "the value is not a valid regular expression: "+re2check.WithoutText(err), help)
+	}
+}
+
+func (b *matchBuilder) checkRegex(expr string) (help string, err error) {
+	_, err = re2check.Validate(expr, b.translation.frontEnd.emissary.RegexMaxSize(b.translation.view))
 	if err == nil {
-		return
+		return "", nil
 	}
 	if _, syntaxErr := re2check.Validate(expr, math.MaxUint32); syntaxErr != nil {
-		b.fail(field, fmt.Sprintf("%q is not a valid regular expression: %s", expr, err), "RE2 syntax")
-		return
+		return "RE2 syntax", err
 	}
-	b.fail(field, fmt.Sprintf("%q: %s", expr, err), "replace counts such as {1,64} with +, or raise regex_max_size in the Module resource")
+	return "replace counts such as {1,64} with +, or raise regex_max_size in the Module resource", err
 }
 
 // value validates a header or query parameter match, and sets v.Kind from its type.
@@ -179,7 +191,7 @@ func (b *matchBuilder) value(at string, v *ir.ValueMatch, kind string) {
 	case string(gw.HeaderMatchExact):
 	case string(gw.HeaderMatchRegularExpression):
 		v.Kind = ir.ValueRegex
-		b.regex(at+".value", v.Value)
+		b.valueRegex(at+".value", v.Value)
 	default:
 		b.fail(at+".type", fmt.Sprintf("unknown type %q", kind), "use Exact or RegularExpression")
 	}

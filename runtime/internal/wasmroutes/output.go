@@ -100,22 +100,23 @@ func decodeDocument(text []byte) (*document, error) {
 
 // checkRoute rejects what later stages could not close, because the match itself is unusable, and references to foreign clusters.
 func (t *translation) checkRoute(r *ir.Route, clusters map[string]*resolvedCluster) error {
-	var patterns []string
+	limit := t.stage.emissary.RegexMaxSize(t.view)
 	switch r.Match.PathKind {
 	case ir.PathRegex:
-		patterns = append(patterns, r.Match.Path)
+		if _, err := emissary.CheckRegex(r.Match.Path, limit); err != nil {
+			return fmt.Errorf("%q is not a usable regular expression: %w", r.Match.Path, err)
+		}
 	case ir.PathPrefix, ir.PathExact, ir.PathSegments:
 	default:
 		return fmt.Errorf("match.pathKind %q must be prefix, exact, segments or regex", r.Match.PathKind)
 	}
 	for _, v := range slices.Concat(r.Match.Headers, r.Match.Query) {
-		if v.Kind == ir.ValueRegex {
-			patterns = append(patterns, v.Value)
+		if v.Kind != ir.ValueRegex {
+			continue
 		}
-	}
-	for _, p := range patterns {
-		if _, err := emissary.CheckRegex(p, t.stage.emissary.RegexMaxSize(t.view)); err != nil {
-			return fmt.Errorf("%q is not a usable regular expression: %w", p, err)
+		if _, err := emissary.CheckRegex(v.Value, limit); err != nil {
+			// err quotes the value, which can have a credential.
+			return fmt.Errorf("the value for %q is not a usable regular expression: it must have RE2 syntax and a program size of at most %d", v.Name, limit)
 		}
 	}
 	if actions := slices.DeleteFunc([]bool{r.Forward != nil, r.Redirect != nil, r.Direct != nil}, func(set bool) bool { return !set }); len(actions) != 1 {

@@ -30,6 +30,16 @@ func Validate(expr string, limit uint32) (groups int, err error) {
 	return r.groups, nil
 }
 
+// WithoutText returns the message of an error from Validate without any part of the regular expression. That of a header or
+// query match can have a credential.
+func WithoutText(err error) string {
+	var invalid *syntaxError
+	if errors.As(err, &invalid) {
+		return invalid.reason + invalid.hint
+	}
+	return err.Error()
+}
+
 // Prefix returns a literal that every match starts with, which can be empty.
 func Prefix(expr string) string { return analyses.of(expr).prefix }
 
@@ -106,10 +116,10 @@ func parseRegex(expr string) (*syntax.Regexp, error) {
 	}
 	re, err := syntax.Parse(string(latin), syntax.Perl)
 	if err != nil {
-		return nil, errors.New(explainRegex(expr, err))
+		return nil, explainRegex(expr, err)
 	}
 	if escape := wideEscape(expr); escape != "" {
-		return nil, errors.New("invalid escape sequence: " + escape + "; Envoy supports characters up to \\x{ff}")
+		return nil, &syntaxError{reason: "invalid escape sequence", quote: escape, hint: `; Envoy supports characters up to \x{ff}`}
 	}
 	return re, nil
 }
@@ -133,18 +143,25 @@ func wideEscape(expr string) string {
 	return ""
 }
 
-// explainRegex returns the RE2 error message, with a hint if the regular expression looks like a glob.
-func explainRegex(expr string, err error) string {
-	text := err.Error()
-	var se *syntax.Error
-	if errors.As(err, &se) {
-		text = string(se.Code)
-		if se.Expr != "" {
-			text += ": " + se.Expr
-		}
-		if se.Code == syntax.ErrMissingRepeatArgument && strings.HasPrefix(expr, "*") {
-			text += "; in a regular expression, write \".*\" for the glob \"*\""
-		}
+// syntaxError describes an invalid regular expression. quote is the invalid part, which is often all of it.
+type syntaxError struct{ reason, quote, hint string }
+
+func (e *syntaxError) Error() string {
+	if e.quote == "" {
+		return e.reason + e.hint
 	}
-	return text
+	return e.reason + ": " + e.quote + e.hint
+}
+
+// explainRegex returns the RE2 error, with a hint if the regular expression looks like a glob.
+func explainRegex(expr string, err error) error {
+	var se *syntax.Error
+	if !errors.As(err, &se) {
+		return err
+	}
+	explained := &syntaxError{reason: string(se.Code), quote: se.Expr}
+	if se.Code == syntax.ErrMissingRepeatArgument && strings.HasPrefix(expr, "*") {
+		explained.hint = `; in a regular expression, write ".*" for the glob "*"`
+	}
+	return explained
 }
