@@ -50,6 +50,9 @@ func (ps *policyState) checkMergePolicy(p *engine.Policy) {
 		answer, _, _ := ps.evaluateMerge(p, &claimState{key: defaultsKey(snapshot.Ref{})}, syntheticClaims("Mapping")[:2])
 		ps.diags = append(ps.diags, ps.checkDefaultsFields(p, answer)...)
 		ps.limitedFields[p.ID] = limitedFields(p, answer)
+		if len(ps.limitedFields[p.ID]) == 0 {
+			ps.unknownFields[p.ID] = unknownFields(answer)
+		}
 	}
 }
 
@@ -65,11 +68,10 @@ func (ps *policyState) checkDefaultsFields(p *engine.Policy, answer *resolution)
 	}
 	for _, path := range slices.Sorted(maps.Keys(answer.Fields)) {
 		name := strings.TrimPrefix(path, "spec.")
-		isOfModule := strings.HasPrefix(name, "config.") // for competing Module resources
 		switch {
 		case !slices.Contains(merge.Strategies, answer.Fields[path]):
 			out = append(out, failedCeilingWarning(p, fmt.Sprintf("strategy %q of %s must be one of %q", answer.Fields[path], path, merge.Strategies)))
-		case isBound(answer.Fields[path]) && !slices.Contains(numberFields, name) && !isOfModule:
+		case isBound(answer.Fields[path]) && !slices.Contains(numberFields, name) && !isModuleField(path):
 			message := fmt.Sprintf("%s is not a number that routes inherit, so it has no ceiling or floor", path)
 			out = append(out, warningAbout(p, engine.CodeNoEffect, "", message, suggestNumberField(name)))
 		case merge.Secure(path):
@@ -77,6 +79,11 @@ func (ps *policyState) checkDefaultsFields(p *engine.Policy, answer *resolution)
 		}
 	}
 	return out
+}
+
+// isModuleField reports whether a field is meant for competing Module resources.
+func isModuleField(path string) bool {
+	return strings.HasPrefix(strings.TrimPrefix(path, "spec."), "config.")
 }
 
 // failedCeilingWarning is for the Policy's owner. The warnings about the replaced numbers reach only the teams.

@@ -42,6 +42,8 @@ type policyState struct {
 	annotations      map[string]map[string]string // by namespace
 	// limitedFields has the numbers that each ceiling decides, by policy ID.
 	limitedFields map[string][]string
+	// unknownFields has the fields of each ceiling that names only fields that routes do not inherit, by policy ID.
+	unknownFields map[string][]string
 	// selections is used only outside parallel evaluations, so it needs no lock.
 	selections map[string]*policySelection
 	// mergeInputs has the evaluations of merge policies by competing object. Only an audit keeps them, for Replays.
@@ -63,6 +65,7 @@ func (a *Admitter) newPolicyState(s *snapshot.Snapshot, supply *Supply, before *
 		labels:           map[string]map[string]string{},
 		annotations:      map[string]map[string]string{},
 		limitedFields:    map[string][]string{},
+		unknownFields:    map[string][]string{},
 		selections:       map[string]*policySelection{},
 	}
 	for o := range s.List(snapshot.KindNamespace) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
+	"maps"
 	"slices"
 	"strings"
 
@@ -29,6 +30,13 @@ func (a *Admitter) Unchecked() map[string]map[snapshot.Ref]string {
 	for _, p := range a.state.mergePolicies {
 		if fields := a.state.limitedFields[p.ID]; len(fields) > 0 && a.inheritance != nil {
 			reasons[p.ID] = a.unlimitedRoutes(p, fields)
+		}
+		if fields := a.state.unknownFields[p.ID]; len(fields) > 0 {
+			reason := "the ceiling limits nothing: routes inherit no number named " + strings.Join(fields, " or ")
+			reasons[p.ID] = map[snapshot.Ref]string{}
+			for ref := range a.objects {
+				reasons[p.ID][ref] = reason
+			}
 		}
 	}
 	for ref, e := range a.objects {
@@ -120,4 +128,17 @@ func limitedFields(p *engine.Policy, answer *resolution) (fields []string) {
 		}
 	}
 	return fields
+}
+
+// unknownFields returns the fields of a ceiling that limits no number, unless its answer, which may be nil, decides something else.
+func unknownFields(answer *resolution) []string {
+	if answer == nil || answer.Winner != "" || answer.Default != "" || len(answer.Reject) > 0 {
+		return nil
+	}
+	for path, strategy := range answer.Fields {
+		if !isBound(strategy) || isModuleField(path) {
+			return nil
+		}
+	}
+	return slices.Sorted(maps.Keys(answer.Fields))
 }

@@ -19,6 +19,10 @@ func TestUncheckedRoutes(t *testing.T) {
 	)
 	route := func(rules string) string { return gatewayRoute("HTTPRoute", "shop/x", "http", "rules: ["+rules+"]") }
 	own := func(spec string) string { return doc(ownV1, "RoutePolicy", "shop/p", spec) }
+	withFields := func(fields string) string {
+		return mergePolicy("t", `{"fields": {`+fields+`}} if input.kind == "Defaults"`, "") + gatewayLimits + route(forwards)
+	}
+	const typo = `"spec.timeout_mss": "parent-ceiling"`
 	rule := doc(ownV1, "Policy", "platform/t", `rego: "package chancery.route.t\ndeny contains 1 if input.route.timeout_ms == 7"`)
 	ceiling := mergePolicy("t", timeoutCeiling, "")
 	onlyRetries := strings.Replace(gatewayLimits, "timeouts: {request: 30s}, ", "", 1)
@@ -44,6 +48,10 @@ func TestUncheckedRoutes(t *testing.T) {
 		"a ceiling with a condition":   {mergePolicy("t", ifTenant, "") + onlyRetries + route(forwards), noTimeout},
 		"a ceiling on every number":    {mergePolicy("t", anyNumber, "") + route(forwards), "one of its numbers"},
 		"a policy without numbers":     {mergePolicy("t", onlyCORS, "") + route(forwards), ""},
+		"only an unknown field":        {withFields(typo), "no number named spec.timeout_mss"},
+		"an unknown and a known field": {withFields(typo + `, "spec.timeout_ms": "parent-ceiling"`), ""},
+		"an unknown field and CORS":    {withFields(typo + `, "spec.cors": "first-wins"`), ""},
+		"a Module resource's field":    {withFields(`"spec.config.regex_max_size": "parent-ceiling"`), ""},
 		"a policy for rivals":          {mergePolicy("t", ofRivals, "") + route(forwards), ""},
 	} {
 		t.Run(name, func(t *testing.T) {
