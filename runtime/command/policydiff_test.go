@@ -32,7 +32,8 @@ func TestPolicyDiffNamesFallbacksOfRemovedRoutes(t *testing.T) {
 {apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: p, namespace: shop}, spec: {targetRefs: [{group: getambassador.io, kind: Mapping, name: old-guarded}], ipAllow: [192.0.2.0/24]}}
 `+mapping("other", "site", "a.test", "prefix: /")+mapping("shop", "old-taken", "a.test", "prefix: /taken/")+
 		mapping("shop", "site", "b.test", "prefix: /")+mapping("shop", "old-guarded", "b.test", "prefix: /guarded/")+
-		mapping("other", "posts", "c.test", "prefix: /, method: POST")+mapping("shop", "old-split", "c.test", "prefix: /split/"))
+		mapping("other", "posts", "c.test", "prefix: /, method: POST")+mapping("shop", "old-split", "c.test", "prefix: /split/")+
+		mapping("shop", "old-token", "d.test", "prefix: /t/, headers: {x-key: TOKEN}, query_parameters: {key: TOKEN}"))
 	before := write("before.rego", "package chancery.route.names\ndeny contains \"no\" if input.origin.name == \"none\"\n")
 	after := write("after.rego", "package chancery.route.names\ndeny contains \"no\" if startswith(input.origin.name, \"old-\")\n")
 	args := []string{"policy", "diff", before, after, "--from", manifests, "--envoy", "none"}
@@ -44,6 +45,9 @@ func TestPolicyDiffNamesFallbacksOfRemovedRoutes(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &d); err != nil || code != exitErrors {
 		t.Fatal(code, err, out, errs)
 	}
+	if strings.Contains(out, "TOKEN") {
+		t.Errorf("the output has the value of a match:\n%s", out)
+	}
 	var got []string
 	for _, r := range d.Removed {
 		got = append(got, fmt.Sprint(r.Object, " ", r.Match, ": ", r.Request.Method, " ", r.AnsweredBy, r.Backends, r.Status))
@@ -53,6 +57,7 @@ func TestPolicyDiffNamesFallbacksOfRemovedRoutes(t *testing.T) {
 		"Mapping/shop/old-taken prefix /taken/: GET Mapping/other/site[web.other:80] 0",
 		"Mapping/shop/old-guarded prefix /guarded/: GET [] 503",
 		"Mapping/shop/old-split prefix /split/: GET [] 404",
+		`Mapping/shop/old-token prefix /t/, header x-key = "(hidden)", query key = "(hidden)": GET [] 404`,
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/routetable"
 	"github.com/chancery-gateway/chancery/runtime/trace"
@@ -132,7 +133,7 @@ func (p routePlace) key() string {
 
 // withoutValues hides the values that the route's match tests.
 func (p routePlace) withoutValues() routePlace {
-	p.route = &ir.Route{Match: plan.HideValues(p.route.Match)}
+	p.route = &ir.Route{Match: matchtext.HideValues(p.route.Match)}
 	return p
 }
 

@@ -12,6 +12,7 @@ import (
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
 	"github.com/chancery-gateway/chancery/runtime/trace"
 	"github.com/chancery-gateway/chancery/snapshot"
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
@@ -153,14 +154,15 @@ func endpointTargets(resources []*ir.Resource) map[string][]ClusterTarget {
 }
 
 func describeRoute(host *ir.VirtualHost, route *ir.Route, s *snapshot.Snapshot) RouteInfo {
+	match := matchtext.HideValues(route.Match)
 	info := RouteInfo{
-		Hosts: host.Domains, Match: trace.Match(&route.Match), Action: trace.Action(route), Origins: []string{},
+		Hosts: host.Domains, Match: trace.Match(&match), Action: trace.Action(route), Origins: []string{},
 		Host: cmp.Or(host.Domains...), Prefix: route.Match.Path, Method: "*", Headers: []ir.ValueMatch{},
 	}
 	for _, o := range route.Origins {
 		info.Origins, info.Source = append(info.Origins, o.String()), cmp.Or(info.Source, emissaryKey(o))
 	}
-	for _, h := range route.Match.Headers {
+	for _, h := range match.Headers {
 		switch {
 		case h.Name == ir.HostHeader && h.Kind == ir.ValueExact && !h.Invert:
 			info.Host = h.Value

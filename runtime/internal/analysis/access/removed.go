@@ -49,15 +49,17 @@ func Removed(old, now *translators.Result, limit int, stop Stopper) (removals []
 	seen := map[[3]string]bool{}
 	// With the programs swapped, a removed route is one that the baseline lacks.
 	for _, w := range c.Compare(now.Effective(), before) {
-		r := Removal{Object: owner(w.Origins).String(), Request: w.Request, Protocol: protocol(before, &w)}
+		r := Removal{Object: owner(w.Origins).String(), Request: withoutValues(w.Request), Protocol: protocol(before, &w)}
+		original := "" // Two routes can differ only in a hidden value.
 		if w.Route != nil {
 			m := w.Route.Match
 			m.Fraction = nil
 			m.Headers = slices.DeleteFunc(slices.Clone(m.Headers), func(h ir.ValueMatch) bool { return h.Name == hostField || h.Name == protoField })
-			r.Match = matchtext.Describe(&m)
+			original = matchtext.Describe(&m)
+			r.Match = matchtext.Describe(new(matchtext.HideValues(m)))
 		}
 		r.describeAnswer(&w)
-		if id := [3]string{r.Object, r.Match, r.Message}; !seen[id] {
+		if id := [3]string{r.Object, original, r.Message}; !seen[id] {
 			seen[id] = true
 			removals = append(removals, r)
 		}
@@ -66,6 +68,20 @@ func Removed(old, now *translators.Result, limit int, stop Stopper) (removals []
 		return cmp.Or(min(len(b.Backends), 1)-min(len(a.Backends), 1), strings.Compare(a.Object, b.Object), strings.Compare(a.Match, b.Match))
 	})
 	return removals, c.removal.more || c.solver.exhausted()
+}
+
+// withoutValues hides the query and the header values of an example request, because they repeat those of the match.
+func withoutValues(r simulator.Request) simulator.Request {
+	if path, _, hasQuery := strings.Cut(r.Path, "?"); hasQuery {
+		r.Path = path + "?" + matchtext.HiddenValue
+	}
+	r.Headers = slices.Clone(r.Headers)
+	for i, h := range r.Headers {
+		if !matchtext.IsPublicHeader(h.Name) {
+			r.Headers[i].Value = matchtext.HiddenValue
+		}
+	}
+	return r
 }
 
 func (r *Removal) describeAnswer(w *Widening) {

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
-	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 const (
@@ -116,12 +115,4 @@ func abbreviate(items []string, separator string, most int) string {
 		return strings.Join(items, separator)
 	}
 	return fmt.Sprintf("%s and %d more", strings.Join(items[:most], separator), len(items)-most)
-}
-
-// HideValues returns a match without the values of its headers and query parameters, which can be credentials.
-func HideValues(m ir.Match) ir.Match {
-	var d Describer
-	m.Headers = d.withoutValues(slices.Clone(m.Headers), isPublicHeader)
-	m.Query = d.withoutValues(slices.Clone(m.Query), func(string) bool { return false })
-	return m
 }

@@ -8,12 +8,13 @@ package plan
 import (
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
 const (
 	// HiddenValue replaces a value that can be a credential.
-	HiddenValue = "(hidden)"
+	HiddenValue = matchtext.HiddenValue
 	// OtherField is the Field of a hidden setting that holds all values for which this package has no name.
 	OtherField = "other settings"
 )

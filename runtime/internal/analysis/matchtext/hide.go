@@ -1,0 +1,32 @@
+package matchtext
+
+import (
+	"slices"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// HiddenValue replaces a value that can be a credential.
+const HiddenValue = "(hidden)"
+
+// IsPublicHeader reports whether the value of a request header is never a credential.
+func IsPublicHeader(name string) bool {
+	return name == ":method" || name == ir.HostHeader || name == "x-forwarded-proto"
+}
+
+// HideValues returns a match without the values of its headers and query parameters, which can be credentials.
+func HideValues(m ir.Match) ir.Match {
+	m.Headers = withoutValues(m.Headers, IsPublicHeader)
+	m.Query = withoutValues(m.Query, func(string) bool { return false })
+	return m
+}
+
+func withoutValues(conditions []ir.ValueMatch, isPublic func(name string) bool) []ir.ValueMatch {
+	conditions = slices.Clone(conditions)
+	for i, condition := range conditions {
+		if condition.Kind != ir.ValuePresent && !isPublic(condition.Name) {
+			conditions[i].Value = HiddenValue
+		}
+	}
+	return conditions
+}
