@@ -32,6 +32,8 @@ type Feature struct {
 	At string `json:"at,omitempty"`
 	// SkipFrom lists the clients that skip this guard, which must be authentication or a rate limit. Their identity headers are still removed.
 	SkipFrom []AddressRange `json:"skipFrom,omitempty"`
+	// AwaitedLists has the sorted names of the missing lists, separated by commas, if AwaitsLists is true.
+	AwaitedLists string `json:"-"`
 }
 
 // FeatureConfig is implemented by each configuration field of Feature.

@@ -1,6 +1,9 @@
 package routepolicy
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
@@ -42,11 +45,23 @@ func (t *translation) ipAllow(path string, s *v1alpha1.RoutePolicySpec) {
 	switch field := t.unsuppliedLists(s); field {
 	case "":
 	case listsField:
-		t.policy.Guards[len(t.policy.Guards)-1].Feature.At = field // See ir.Feature.AwaitsLists.
+		guard := t.policy.Guards[len(t.policy.Guards)-1].Feature
+		guard.At = field // See ir.Feature.AwaitsLists.
+		guard.AwaitedLists = sortedNames(t.object.Annotations[v1alpha1.AnnotationAllowLists])
 		t.report(snapshot.Warning, targets.CodeListsIgnored, field, "no Policy with the library policy address_lists applies, so "+effect,
 			"create an enforced Policy as in docs/guides/address-lists.md, or remove the annotation")
 	default:
 		t.report(snapshot.Warning, targets.CodeListsIgnored, field, "the lists are not applied from this field, so "+effect,
 			"name them in the annotation "+v1alpha1.AnnotationAllowLists)
 	}
+}
+
+// sortedNames returns "office,vpn" for "vpn, office".
+func sortedNames(annotation string) string {
+	names := strings.Split(annotation, ",")
+	for i, name := range names {
+		names[i] = strings.TrimSpace(name)
+	}
+	slices.Sort(names)
+	return strings.Join(slices.Compact(names), ",")
 }

@@ -54,7 +54,7 @@ func (c *connection) routeKeepsAddressRules(was, now ir.Guards) bool {
 	if len(now.Features) == 0 || c.clientAddressDiffers() {
 		return false
 	}
-	was, now = withoutSharedAwaitedLists(was, now)
+	was, now = knownAddressGuards(was, now)
 	return !newlyAllowed(was.AddressRules(), now.AddressRules()).exists()
 }
 

@@ -61,7 +61,7 @@ func (r servedRoute) guardKey() string {
 			parts = append(parts, fmt.Sprintf("%p", f))
 			continue
 		}
-		parts = append(parts, kind, config, f.SkipFrom)
+		parts = append(parts, kind, config, f.SkipFrom, f.AwaitedLists)
 	}
 	text, _ := json.Marshal(parts) // the IR is plain data
 	return string(text)

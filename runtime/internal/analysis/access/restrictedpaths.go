@@ -46,7 +46,7 @@ func (r servedRoute) lostRestrictions(other servedRoute) (out []Weakening) {
 		switch {
 		case w.client.exists():
 			w.Detail = "the restricted path " + prefix + " no longer rejects client address " + w.client.String()
-		case c.clientAddressDiffers() && newlyAllowed(noClient, rulesBelow(r.guards(), prefix)).exists():
+		case c.clientAddressDiffers() && newlyAllowed(noClient, rulesBelow(withoutAwaitedLists(r.guards()), prefix)).exists():
 			w.Detail, w.Replaced = "for the restricted path "+prefix+", "+differentHop, true
 			w.Origins = slices.Concat(w.Origins, other.chain.Origins, r.chain.Origins)
 		default:
@@ -70,7 +70,7 @@ func (r servedRoute) newClient(was ir.Guards, prefix string) clientAddress {
 	if endsAtSegment && len(m.Path) > len(prefix) {
 		prefix = m.Path
 	}
-	was, now := withoutSharedAwaitedLists(was, r.guards())
+	was, now := knownAddressGuards(was, r.guards())
 	return newlyAllowed(rulesBelow(was, prefix), rulesBelow(now, prefix))
 }
 
