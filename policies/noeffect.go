@@ -9,6 +9,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/policies/index"
+	"github.com/chancery-gateway/chancery/policies/internal/effective"
 	"github.com/chancery-gateway/chancery/policies/schema"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
@@ -144,8 +145,8 @@ func excludedKind(p *engine.Policy, name string) string {
 	}
 	kind, _, _ := strings.Cut(name, ".")
 	known := slices.ContainsFunc(schema.Kinds, match.TakesKind) || match.TakesKind(snapshot.KindService)
-	hasRoutes := snapshot.Ref{Kind: kind}.IsRoute()
-	hasHosts := slices.Contains([]string{"Host", "Gateway", "ListenerSet", "Ingress", "TCPMapping"}, kind)
+	hasRoutes := effective.DeclaresRoutes(name)
+	hasHosts := effective.DeclaresHosts(name)
 	switch in := p.Inputs; {
 	case !known, in.TakesObject(kind), in.Routes && hasRoutes, in.Hosts && hasHosts:
 		return ""

@@ -98,3 +98,46 @@ slow_in(all) if all.route.timeout_ms > limit`
 		}
 	}
 }
+
+func TestTenantDependsOnlyOnTheSharedPackagesThatItsRulesUse(t *testing.T) {
+	t.Parallel()
+	supply := rules("l.rego", "package chancery.lib.l\nprefix := \"/m/\"\nwrap(x) := {\"value\": x}",
+		"private.rego", "package private\nsame(x) := x", "other.rego", "package chancery.lib.other\nvalue := data.private.same(1)")
+	// The second Policy brings the broken package into the tenant's unit.
+	neighbor := inlinePolicy("shop", "q", "  match: {kinds: [Host]}\n", "package chancery.tenants.shop.q\ndeny contains \"no\" if data.chancery.lib.other.value")
+	for _, c := range []struct{ imported, prefix string }{
+		{"data.chancery.lib", "lib.l.prefix"},
+		{"data.chancery.lib as shared", `shared.l.wrap("/m/").value`},
+		{"data.chancery.lib.l.prefix", "prefix"},
+		{"data.chancery.lib.other", `"/m/"`},
+	} {
+		policy := shopMappingPolicy("p", "import "+c.imported+"\ndeny contains \"bad prefix\" if input.object.spec.prefix == "+c.prefix)
+		for _, others := range []string{"", neighbor} {
+			_, found := admitter(supply).Admit(snapshotOf(t, twoTenants+tenantMapping+policy+others))
+			got := lines(found)
+			if !strings.Contains(got, "bad prefix") || strings.Contains(got, "does not compile") != (others != "") {
+				t.Errorf("import %s: got %q", c.imported, got)
+			}
+		}
+	}
+}
+
+func TestTenantInputsFitTheMatchedKinds(t *testing.T) {
+	t.Parallel()
+	supply := rules("h.rego", "package chancery.lib.h\nslow if input.route.timeout_ms > 5\nplain if not input.host.tls")
+	const rego = "package chancery.tenants.shop.p\nimport data.chancery.lib.h\ndeny contains \"no\" if not h.slow\ndeny contains \"no\" if h.plain"
+	for kinds, want := range map[string]engine.Inputs{
+		"RoutePolicy":                         {},
+		"HTTPRoute":                           {Routes: true},
+		"HTTPRoute.gateway.networking.k8s.io": {Routes: true},
+		"Gateway":                             {Hosts: true},
+		"Ingress":                             {Routes: true, Hosts: true},
+	} {
+		a := admitter(supply)
+		a.Admit(snapshotOf(t, twoTenants+inlinePolicy("shop", "p", "  match: {kinds: ["+kinds+"]}\n", rego)))
+		p := a.Policies()[0]
+		if p.Broken != nil || p.Inputs.Routes != want.Routes || p.Inputs.Hosts != want.Hosts {
+			t.Errorf("%s: got the inputs %+v and the error %v, want %+v", kinds, p.Inputs, p.Broken, want)
+		}
+	}
+}

@@ -80,7 +80,7 @@ func (b *builder) compileWithFallback(u *compileUnit) {
 			b.report(d)
 		}
 	}
-	u.followInputs()
+	b.followInputs(u)
 	b.compileAndReport(u)
 	b.recordLastGood(u)
 
@@ -91,7 +91,7 @@ func (b *builder) compileWithFallback(u *compileUnit) {
 		}
 	}
 	if replaced {
-		u.followInputs()
+		b.followInputs(u)
 		b.compileAndReport(u)
 	}
 
@@ -196,7 +196,10 @@ func (u *compileUnit) closure(p *regoPackage) (out []*module) {
 					continue
 				}
 				for name, other := range u.packages {
-					if overlaps(to, name) {
+					if !overlaps(to, name) {
+						continue
+					}
+					if !u.isImported(name) || m.usesPackage(name) {
 						visit(other)
 					}
 				}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/open-policy-agent/opa/v1/ast"
 
+	"github.com/chancery-gateway/chancery/policies/internal/effective"
 	"github.com/chancery-gateway/chancery/policies/schema"
 )
 
@@ -61,7 +62,7 @@ func inputsOf(name string, mods []*module) Inputs {
 
 // followInputs completes the inputs of a tenant's packages with those that they read through the rules of other packages. It follows
 // rules and not imports, so that an admission policy can take a constant from a package for routes.
-func (u *compileUnit) followInputs() {
+func (b *builder) followInputs(u *compileUnit) {
 	for _, p := range u.packages {
 		if u.tenant == "" || !p.isPolicy() {
 			continue
@@ -79,9 +80,23 @@ func (u *compileUnit) followInputs() {
 		if reads.includes("object") || reads.includes("old") { // As a route policy, it would no longer receive them.
 			continue
 		}
-		p.inputs.Routes = p.inputs.Routes || reads.includes("route")
-		p.inputs.Hosts = p.inputs.Hosts || reads.includes("host")
+		// With match.kinds: [RoutePolicy], a route policy would match nothing, and its other rules would stop denying.
+		if reads.includes("route") && b.matchesKind(u, p, effective.DeclaresRoutes) {
+			p.inputs.Routes = true
+		}
+		if reads.includes("host") && b.matchesKind(u, p, effective.DeclaresHosts) {
+			p.inputs.Hosts = true
+		}
 	}
+}
+
+// matchesKind reports whether the package is evaluated on all kinds, or on one of the wanted kinds.
+func (b *builder) matchesKind(u *compileUnit, p *regoPackage, isWanted func(kind string) bool) bool {
+	kinds := matchedKinds(b.byPackage[ownedName(u.tenant, p.name)])
+	if len(kinds) == 0 { // A Policy's match.kinds takes precedence over that of the METADATA.
+		kinds = p.kinds
+	}
+	return len(kinds) == 0 || slices.ContainsFunc(kinds, isWanted)
 }
 
 // inputPath returns the constant steps of a reference below input.

@@ -81,6 +81,8 @@ type module struct {
 	digest [32]byte
 	// dataRefs are the packages and documents that the Rego module refers to, as dotted paths without "data".
 	dataRefs []string
+	// usedRefs are the dataRefs of the rules alone. With `import data.chancery.lib`, lib.a.b counts as "chancery.lib.a.b".
+	usedRefs []string
 	// dynamicRef is the first reference to data as a whole or by a computed key, or nil.
 	dynamicRef *ast.Location
 	// compileSteps is set for a tenant's module.
@@ -275,6 +277,7 @@ func (m *module) collectDataRefs() {
 	})
 	slices.Sort(m.dataRefs)
 	m.dataRefs = slices.Compact(m.dataRefs)
+	m.usedRefs = usedDataRefs(m.parsed)
 }
 
 // walk visits every reference and every bare variable in the rules, including those nested in brackets.

@@ -131,12 +131,7 @@ func (c *readCollector) addKey(call []*ast.Term) {
 
 // add records a reference in a Rego module, and visits the rules that it refers to.
 func (c *readCollector) add(m *ast.Module, r ast.Ref) {
-	for _, i := range m.Imports {
-		if path, ok := i.Path.Value.(ast.Ref); ok && i.Name() == headOf(r) {
-			r = path.Concat(r[1:])
-			break
-		}
-	}
+	r = resolveImport(m, r)
 	names := stepNames(r[1:])
 	if r[0].Equal(ast.InputRootDocument) {
 		c.absolute[strings.Join(names, ".")] = true
@@ -159,6 +154,16 @@ func (c *readCollector) add(m *ast.Module, r ast.Ref) {
 			c.visit(rule)
 		}
 	}
+}
+
+// resolveImport replaces the name of an import at the start of a reference with its path.
+func resolveImport(m *ast.Module, r ast.Ref) ast.Ref {
+	for _, i := range m.Imports {
+		if path, ok := i.Path.Value.(ast.Ref); ok && i.Name() == headOf(r) {
+			return path.Concat(r[1:])
+		}
+	}
+	return r
 }
 
 // stepNames returns the steps that are constant strings.

@@ -18,7 +18,44 @@ func (u *compileUnit) isImported(name string) bool {
 	return u.tenant != "" && strings.HasPrefix(name, libRoot)
 }
 
-// importLibraries adds the packages that a tenant's unit refers to, directly or not. The platform's unit must be compiled.
+// usesPackage reports whether a rule refers to the package. An import alone does not count: an error in a shared package must
+// affect only the tenants that need it.
+func (m *module) usesPackage(name string) bool {
+	return slices.ContainsFunc(m.usedRefs, func(to string) bool { return overlaps(to, name) })
+}
+
+// usedDataRefs returns the value of module.usedRefs.
+func usedDataRefs(m *ast.Module) (paths []string) {
+	record := func(r ast.Ref) {
+		r = resolveImport(m, r)
+		if r[0].Equal(ast.DefaultRootDocument) && dotted(r) != "" {
+			paths = append(paths, dotted(r))
+		}
+	}
+	var visit func(*ast.Term) bool
+	visit = func(t *ast.Term) bool {
+		switch value := t.Value.(type) {
+		case ast.Var:
+			record(ast.Ref{t})
+		case ast.Ref:
+			record(value)
+			for i, step := range value {
+				if i > 0 || headOf(value) == "" { // The head can be a call, as in lib.a.f(x).b.
+					ast.WalkTerms(step, visit)
+				}
+			}
+			return true
+		}
+		return false
+	}
+	for _, r := range m.Rules {
+		ast.WalkTerms(r, visit)
+	}
+	slices.Sort(paths)
+	return slices.Compact(paths)
+}
+
+// importLibraries adds the packages that a tenant's rules refer to, directly or not. The platform's unit must be compiled.
 func (b *builder) importLibraries(u *compileUnit) {
 	platform := b.set.units[""]
 	if u.tenant == "" || platform == nil {
@@ -33,8 +70,7 @@ func (b *builder) importLibraries(u *compileUnit) {
 		m := pending[0]
 		pending = pending[1:]
 		for name, p := range platform.packages {
-			isUsed := func(to string) bool { return overlaps(to, name) }
-			if u.isImported(name) && u.packages[name] == nil && slices.ContainsFunc(m.dataRefs, isUsed) {
+			if u.isImported(name) && u.packages[name] == nil && m.usesPackage(name) {
 				u.packages[name] = &regoPackage{name: name, modules: slices.Clone(p.modules), broken: p.broken}
 				pending = append(pending, p.modules...)
 			}
