@@ -1,6 +1,7 @@
 package api
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/agnivade/levenshtein"
@@ -13,16 +14,32 @@ import (
 // MeansAllowLists reports whether a key is v1alpha1.AnnotationAllowLists or a misspelling of it in Chancery's domain.
 // Ignoring a misspelling would admit every client.
 func MeansAllowLists(key string) bool {
-	const maxEdits = 3
 	domain, name, isOwn := splitOwnKey(key)
 	if !isOwn {
 		return false
 	}
-	if name == "" { // as in chancery.dev.allow-lists
-		return strings.Contains(domain, "allowlist")
+	if i := strings.Index(domain, "allowlist"); i >= 0 && name == "" { // as in chancery.dev.allow-lists
+		domain, name = strings.TrimSuffix(domain[:i], "."), domain[i:]
+	}
+	// A longer domain, such as chancery.example.com, has the user's own keys.
+	if domain != "chancery" && levenshtein.ComputeDistance(domain, groupChancery) > maxListsEdits {
+		return false
 	}
 	// The second name is that of the library policy.
-	return levenshtein.ComputeDistance(name, "allowlists") <= maxEdits || levenshtein.ComputeDistance(name, "addresslists") <= maxEdits
+	return misspellsLists(name, "allowlists") || misspellsLists(name, "addresslists")
+}
+
+const maxListsEdits = 3
+
+// misspellsLists reports whether name is want with a typing error. The number of edits alone does not decide that, because two
+// edits also lead from "allowlists" to "allowhosts".
+func misspellsLists(name, want string) bool {
+	edits := levenshtein.ComputeDistance(name, want)
+	if edits > maxListsEdits {
+		return false
+	}
+	swapsLetters := slices.Equal(slices.Sorted(slices.Values([]byte(name))), slices.Sorted(slices.Values([]byte(want))))
+	return edits <= 1 || swapsLetters || strings.Contains(name, "list")
 }
 
 // AllowListsOf returns the field in which an object names address lists, and its value. The field is "" if there is none.
