@@ -2,7 +2,7 @@ package attach
 
 import (
 	"cmp"
-	"maps"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/internal/traffic"
@@ -28,14 +28,21 @@ type limits struct {
 }
 
 // limitsOf returns the limits of a route's parents, in their order. A selector policy in the route's namespace keeps only the numbers
-// that no other parent has. Otherwise a team's default of 2 s would replace the platform's limit of 60 s.
+// that no other parent limits. Otherwise a team's default of 2 s would replace the platform's limit of 60 s.
 func (p *pass) limitsOf(route *snapshot.Object, parents []layer) (all []limits) {
 	if p.revision == nil {
 		return nil
 	}
-	ofOthers := map[string]int64{}
+	ofOthers := map[string]bool{}
+	addLimits := func(numbers map[string]int64) {
+		for path, n := range numbers {
+			if !isUnlimited(path, n) {
+				ofOthers[path] = true
+			}
+		}
+	}
 	if reader, ok := p.Merger.(inheritanceReader); ok {
-		maps.Copy(ofOthers, reader.ModuleNumbers(route))
+		addLimits(reader.ModuleNumbers(route))
 	}
 	for _, l := range parents { // The selector policies come last.
 		numbers := numbersOf(l.Settings)
@@ -44,12 +51,15 @@ func (p *pass) limitsOf(route *snapshot.Object, parents []layer) (all []limits) 
 				delete(numbers, path)
 			}
 		} else {
-			maps.Copy(ofOthers, numbers)
+			addLimits(numbers)
 		}
 		all = append(all, limits{l.Origin, numbers})
 	}
 	return all
 }
+
+// isUnlimited reports whether a number turns a timeout off. Zero retries, in contrast, are a limit.
+func isUnlimited(path string, n int64) bool { return n == 0 && strings.HasSuffix(path, "timeout_ms") }
 
 // bound returns the settings of the child within the bounds of the parent. route is nil for a route without a source object.
 func (p *pass) bound(a *attachedRoute, route *snapshot.Object, parent limits, child *snapshot.Object, s ir.TrafficSettings) ir.TrafficSettings {

@@ -132,6 +132,23 @@ func TestSettingsPrecedence(t *testing.T) {
 	}
 }
 
+func TestOnlyALimitDisplacesTheCeilingOfASelectorPolicy(t *testing.T) {
+	parent := func(n uint32) *ir.RoutePolicy {
+		p := policy(fmt.Sprint(n))
+		p.Settings = ir.TrafficSettings{TimeoutMillis: new(int64(n)), IdleTimeoutMillis: new(int64(n)), Retry: &ir.RetryPolicy{NumRetries: &n}}
+		return p
+	}
+	// With 0, the selector policy keeps its two timeouts, but not its retries.
+	for ofGateway, want := range map[uint32]int{0: 2, 60: 0} {
+		p := newPass()
+		p.Merger, p.revision = lowerWins{}, 1
+		all := p.limitsOf(nil, []layer{{RoutePolicy: parent(ofGateway), level: levelHost}, {RoutePolicy: parent(2), level: levelSelector}})
+		if got := all[1].numbers; len(got) != want {
+			t.Errorf("below %d: got the ceilings %v, want %d", ofGateway, got, want)
+		}
+	}
+}
+
 func TestCeilingsBoundEveryNumber(t *testing.T) {
 	settings := func(n uint32) ir.TrafficSettings {
 		s := ir.TrafficSettings{TimeoutMillis: new(int64(n)), IdleTimeoutMillis: new(int64(n)), Retry: &ir.RetryPolicy{NumRetries: &n}}
