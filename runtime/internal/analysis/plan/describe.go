@@ -102,22 +102,11 @@ func (d *Describer) Listener(l *ir.Listener, chain *ir.FilterChain) []Setting {
 // Match returns a text such as `path /cart, header x-user = "(hidden)"`. It omits the conditions that only select the route's hosts.
 func (d *Describer) Match(m *ir.Match) string {
 	shown := *m
-	shown.Headers = d.withoutValues(slices.DeleteFunc(slices.Clone(m.Headers), selectsHosts), isPublicHeader)
-	shown.Query = d.withoutValues(slices.Clone(m.Query), func(string) bool { return false })
-	return printable(matchtext.ForReading(shown))
-}
-
-func (d *Describer) withoutValues(conditions []ir.ValueMatch, isPublic func(name string) bool) []ir.ValueMatch {
-	for i, condition := range conditions {
-		if !d.ShowValues && !isPublic(condition.Name) {
-			conditions[i].Value = HiddenValue
-		}
+	shown.Headers = slices.DeleteFunc(slices.Clone(m.Headers), selectsHosts)
+	if !d.ShowValues {
+		shown = matchtext.HideValues(shown)
 	}
-	return conditions
-}
-
-func isPublicHeader(name string) bool {
-	return name == ":method" || name == ir.HostHeader || name == "x-forwarded-proto"
+	return printable(matchtext.ForReading(shown))
 }
 
 // selectsHosts reports whether ir.Match.HostsOn expresses a condition, or the linker has added it to exclude another route's hosts.
@@ -148,7 +137,7 @@ func (c *collector) match(p place, m *ir.Match) {
 		case h.Name == ":method":
 			c.condition(p.named("method"), h, true)
 		default:
-			c.condition(p.named("headers."+h.Name), h, isPublicHeader(h.Name))
+			c.condition(p.named("headers."+h.Name), h, matchtext.IsPublicHeader(h.Name))
 		}
 	}
 	for _, q := range m.Query {
