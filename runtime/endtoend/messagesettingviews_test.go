@@ -173,7 +173,7 @@ func TestRegoAndExplainSeeMessageSettings(t *testing.T) {
 		expect(stdout, kind+" /new x-in Gateway derp true", kind+" /new x-out Gateway derp true", kind+" respond 503 text/html")
 	}
 	_, stdout, _ = runCommand(t, "explain", file, "--envoy", "none", "--", "GET", "http://a.test:8081/all")
-	expect(stdout, "/new", "set x-in: a", "remove x-out", "503 from Gateway", "derp", "gRPC-Web")
+	expect(stdout, "/new", "set x-in: (hidden)", "remove x-out", "503 from Gateway", "derp", "gRPC-Web")
 	_, stdout, _ = runCommand(t, "explain", file, "--envoy", "none", "--", "GET", "http://a.test:8081/fixed")
 	expect(stdout, "response: 503")
 	if strings.Contains(stdout, "problem:") {

@@ -43,6 +43,7 @@ var publicFields = map[string]string{
 	"OIDC": "AuthorizationURL EndSessionURL ClientID Scopes RedirectPath LogoutPath CookieDomain", "APIKey": "ClientHeader",
 	"BasicAuth": "Realm UserHeader", "ExternalAuth": "PathPrefix SignInURL RequestHeaders ResponseHeaders", "IdentityCondition": "Name",
 	"Ref": "Kind Namespace Name", "SessionPersistence": "Cookie Header Path Attributes HTTPSAttributes", "ReservedHeaders": "Names",
+	"Feature":      "AwaitedLists",
 	"CustomFilter": "Name Position IdentityHeaders", "Target": "Host", "HTTPHealthCheck": "Path Host", "GRPCHealthCheck": "Service Authority",
 	"Cluster":     "StatName Discovery Host EndpointSet Service Namespace DNSFamily LoadBalancer HTTPVersion HeaderCase",
 	"UpstreamTLS": "SNI Certificate Validation VerifySAN", "TLSParams": "MinVersion MaxVersion CipherSuites Curves ALPN",

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -188,6 +189,9 @@ func (d *Describer) feature(f *ir.Feature) []Setting {
 		list.Items = []string{} // The first range then only adds clients.
 	} else {
 		c.members(p, f)
+	}
+	if f.AwaitedLists != "" { // Supplied lists appear as the ranges of ipAllow.
+		c.value(p.below(field{name: v1alpha1.AnnotationAllowLists, form: commaSeparated}), f.AwaitedLists)
 	}
 	skip := field{name: "skipAuthenticationFrom", effect: Exemption}
 	if f.LocalRateLimit != nil {

@@ -288,7 +288,7 @@ var notWalked = map[string]string{
 	"Cluster":            "Name StatName Host Port EndpointSet Service Namespace HTTP2 HTTPVersion CircuitBreakers ClusterIP DNSName ForwardAuth SecretHeaders TrafficDefaults Origins",
 	"CircuitBreaker":     "Priority",
 	"RateLimitAction":    "Kind",
-	"Feature":            "Origins At SkipFrom",
+	"Feature":            "Origins At SkipFrom AwaitedLists",
 	"Service":            "Cluster",
 	"ExternalAuth":       "Service",
 	"AuthorizationRule":  "Headers",
