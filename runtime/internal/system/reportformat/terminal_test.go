@@ -15,7 +15,7 @@ func TestWrapBreaksOnlyLinesAboveTheWidth(t *testing.T) {
 		"a space at the edge": {"a " + x(198) + " b\n", "a " + x(198) + "\n    b\n"},
 		"an indented line":    {"  " + x(190) + " " + x(20) + "\nb", "  " + x(190) + "\n      " + x(20) + "\nb"},
 		"a row of a table":    {"a  " + x(100) + "  b " + x(100) + "\n", "a  " + x(100) + "\n    b " + x(100) + "\n"},
-		"a long last cell":    {x(90) + "  b " + x(194) + " c", x(90) + "\n    b " + x(194) + "\n        c"},
+		"a long last cell":    {x(90) + "  b " + x(194) + " c", x(90) + "\n    b " + x(194) + "\n    c"},
 		"a long word":         {x(400), x(200) + "\n    " + x(196) + "\n    xxxx"},
 		"wide characters":     {strings.Repeat("é", 201), strings.Repeat("é", 200) + "\n    é"},
 		"colors":              {Red.Paint(x(200), true) + "\n", "\x1b[1;31m" + x(200) + "\x1b[0m\n"},
