@@ -18,7 +18,7 @@ func streamBackend(t *testing.T) *backend {
 	server := &http.Server{Protocols: new(http.Protocols), Handler: http.HandlerFunc(echoStream)}
 	server.Protocols.SetHTTP1(true)
 	server.Protocols.SetUnencryptedHTTP2(true)
-	go server.Serve(l)
+	go func() { _ = server.Serve(l) }() // It ends with the cleanup.
 	t.Cleanup(func() { server.Close() })
 	return &backend{port: l.Addr().(*net.TCPAddr).Port}
 }
@@ -28,14 +28,15 @@ func echoStream(w http.ResponseWriter, r *http.Request) {
 	if r.Header.Get("Upgrade") != "" {
 		if conn, received, err := control.Hijack(); err == nil {
 			defer conn.Close()
-			io.WriteString(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nX-Got: "+got+"\r\n\r\n")
-			io.Copy(conn, received)
+			// The client notices a failed write.
+			_, _ = io.WriteString(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nX-Got: "+got+"\r\n\r\n")
+			_, _ = io.Copy(conn, received)
 		}
 		return
 	}
 	w.Header().Set("Content-Type", "application/grpc")
 	w.Header().Set("X-Got", got)
-	for message := make([]byte, 1); control.Flush() == nil; w.Write(message) {
+	for message := make([]byte, 1); control.Flush() == nil; _, _ = w.Write(message) {
 		if _, err := io.ReadFull(r.Body, message); err != nil {
 			return
 		}

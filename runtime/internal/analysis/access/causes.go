@@ -72,8 +72,8 @@ func (c causes) editedMutators(written []snapshot.Change) map[snapshot.Ref][]sna
 			continue
 		}
 		name := d.Policy[strings.LastIndex(d.Policy, "/")+1:] // The ID of a tenant's Policy is "TENANT/NAME".
-		for _, ref := range edited[name] {
-			mutators[d.Object] = append(mutators[d.Object], ref)
+		if refs := edited[name]; len(refs) > 0 {
+			mutators[d.Object] = append(mutators[d.Object], refs...)
 		}
 	}
 	for object, refs := range mutators {
