@@ -51,6 +51,11 @@ func TestCompareExplainsAnEdit(t *testing.T) {
 		return own("requestHeaders: {fromSecret: [{name: x-key, secretRef: {name: token}}]}") +
 			"---\n{apiVersion: v1, kind: Secret, metadata: {name: token, namespace: default}, stringData: {header-value: " + marker + value + "}}\n"
 	}
+	weights := func(first, second int) string {
+		const spec = "hostname: a.test, prefix: /a/, service: web"
+		return objecttest.Manifest("Mapping", "default/a", fmt.Sprint(spec, ", weight: ", first)) +
+			objecttest.Manifest("Mapping", "default/b", fmt.Sprint(spec, ", weight: ", second)) + objecttest.Manifest("Mapping", "default/c", spec)
+	}
 	const (
 		route    = "HTTPRoute/default/r"
 		atRoot   = route + " (a.test, prefix /)"
@@ -94,6 +99,9 @@ func TestCompareExplainsAnEdit(t *testing.T) {
 			"requestHeaders.fromSecret.x-key.secretRef.content: the hidden value changes, from Secret/default/token"}},
 		"body of a response": {own("response: {status: 200, body: a}"), own("response: {status: 200, body: b}"), []string{atRoot,
 			"response.body: the hidden value changes, " + byPolicy + "response.body"}},
+		"weights with the same sum": {weights(5, 5), weights(7, 3), []string{
+			"Mapping/default/a (a.test, prefix /a/)", "matches.share: 5% -> 7%, from Mapping/default/a spec.weight",
+			"Mapping/default/b (a.test, prefix /a/)", "matches.share: 5% -> 3%, from Mapping/default/b spec.weight"}},
 		"TCP backend": {stream("web"), stream("canary"), []string{"TCPMapping/default/r", "backendRefs: removes web:80; adds canary:80, from TCPMapping/default/r spec.service"}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -105,7 +105,9 @@ func (c *comparer) routeDifferences(old, now *placement, moved *movedObject) []d
 	if old.route == nil { // Partners have the same kind, because only a TCP filter chain has no match.
 		return differences(c.old.Stream(old.listener, old.chain), c.now.Stream(now.listener, now.chain))
 	}
-	if c.routes.Equal(old.route, now.route) && !c.usesChangedPart(now.route) {
+	// The weights 5 and 5 give the second route the same fraction as 7 and 3.
+	hasSameShare := reflect.DeepEqual(c.old.share(old.route.Match.Fraction), c.now.share(now.route.Match.Fraction))
+	if hasSameShare && c.routes.Equal(old.route, now.route) && !c.usesChangedPart(now.route) {
 		return nil
 	}
 	all := differences(c.old.Route(old.route), c.now.Route(now.route))

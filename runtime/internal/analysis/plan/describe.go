@@ -25,6 +25,8 @@ type Describer struct {
 	clusters map[*ir.Cluster][]Setting
 	digests  map[*ir.Secret]string
 	sources  sourceIndex
+	// earlierFractions is nil until share needs it.
+	earlierFractions map[*ir.Fraction]*ir.Fraction
 }
 
 // New returns a Describer for the nodes of r.Program.
@@ -103,6 +105,7 @@ func (d *Describer) Listener(l *ir.Listener, chain *ir.FilterChain) []Setting {
 // Match returns a text such as `path /cart, header x-user = "(hidden)"`. It omits the conditions that only select the route's hosts.
 func (d *Describer) Match(m *ir.Match) string {
 	shown := *m
+	shown.Fraction = d.share(m.Fraction)
 	shown.Headers = slices.DeleteFunc(slices.Clone(m.Headers), selectsHosts)
 	if !d.ShowValues {
 		shown = matchtext.HideValues(shown)
@@ -145,7 +148,7 @@ func (c *collector) match(p place, m *ir.Match) {
 		c.condition(p.named("queryParams."+q.Name), q, false)
 	}
 	if m.Fraction != nil { // The other members of the route's group serve the rest.
-		c.value(p.below(field{name: "share", form: cannotReject}), m.Fraction)
+		c.value(p.below(field{name: "share", form: cannotReject}), c.share(m.Fraction))
 	}
 }
 
