@@ -179,8 +179,11 @@ func (c *collector) server(p place, name string) {
 		}
 		s.Instance = p.instance
 		if s.origin.object == (ir.Origin{}) { // The content of a Secret keeps its source.
+			serverField := s.origin.field
 			s.origin = p.origin
 			s.origin.field = p.name
+			s.origin.serverField = serverField
+			s.origin.cluster = cluster
 		}
 		c.settings = append(c.settings, s)
 	}

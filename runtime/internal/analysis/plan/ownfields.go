@@ -2,7 +2,10 @@ package plan
 
 // This file maps settings to the fields that authors write. A cell lists alternatives, and the first matching row applies.
 
-const nginxAnnotation = "metadata.annotations.nginx.ingress.kubernetes.io/"
+const (
+	nginxAnnotation = "metadata.annotations.nginx.ingress.kubernetes.io/"
+	nginxRedirect   = "permanent-redirect temporal-redirect"
+)
 
 // routeFields has the fields of a Gateway API rule, of a Mapping's or TCPMapping's spec, of ingress-nginx's annotations and of an
 // Ingress's spec.
@@ -12,7 +15,7 @@ var routeFields = []struct{ field, rule, mapping, nginx, ingress string }{
 	{field: "matches.queryParams", rule: "matches.queryParams", mapping: "query_parameters regex_query_parameters"},
 	{field: "matches.method", rule: "matches.method", mapping: "method"},
 	{field: "matches", rule: "matches", mapping: "prefix", ingress: "rules"},
-	{field: "backendRefs", rule: "backendRefs", mapping: "service", ingress: "rules defaultBackend"},
+	{field: "backendRefs", rule: "backendRefs", mapping: "service", ingress: "rules"},
 	{field: "timeouts.request", rule: "timeouts.request timeouts.backendRequest", mapping: "timeout_ms"},
 	{field: "timeouts.idle", rule: "timeouts.request", mapping: "idle_timeout_ms", nginx: "proxy-read-timeout proxy-send-timeout"},
 	{field: "retry.perTryTimeout", rule: "timeouts.backendRequest", mapping: "retry_policy.per_try_timeout"},
@@ -22,7 +25,11 @@ var routeFields = []struct{ field, rule, mapping, nginx, ingress string }{
 	{field: "urlRewrite.hostnameOfBackend", mapping: "auto_host_rewrite"},
 	{field: "urlRewrite", rule: "filters.urlRewrite.path", mapping: "rewrite", nginx: "rewrite-target"},
 	{field: "rewrite", rule: "filters.urlRewrite.path", mapping: "regex_rewrite", nginx: "rewrite-target"},
-	{field: "requestRedirect", rule: "filters.requestRedirect", mapping: "host_redirect", nginx: "permanent-redirect temporal-redirect"},
+	{field: "requestRedirect.statusCode", rule: "filters.requestRedirect", mapping: "redirect_response_code", nginx: nginxRedirect},
+	{field: "requestRedirect.path.replaceFullPath", rule: "filters.requestRedirect", mapping: "path_redirect", nginx: nginxRedirect},
+	{field: "requestRedirect.path.replacePrefixMatch", rule: "filters.requestRedirect", mapping: "prefix_redirect", nginx: nginxRedirect},
+	{field: "requestRedirect.path", rule: "filters.requestRedirect", mapping: "regex_redirect", nginx: nginxRedirect},
+	{field: "requestRedirect", rule: "filters.requestRedirect", mapping: "service", nginx: nginxRedirect},
 	{field: "requestMirror", rule: "filters.requestMirror"},
 	{field: "requestHeaders.remove", rule: "filters.requestHeaderModifier.remove", mapping: "remove_request_headers"},
 	{field: "requestHeaders", rule: "filters.requestHeaderModifier", mapping: "add_request_headers"},

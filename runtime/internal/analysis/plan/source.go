@@ -3,7 +3,6 @@ package plan
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/translators/ingress"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -21,6 +21,8 @@ type origin struct {
 	describer *Describer
 	// field is Setting.Field without the name of a backend.
 	field string
+	// serverField is set for the connection of a mirror or filter. It is the name that the setting has for a route's backend.
+	serverField string
 	// object is set if the node names its own origin, as a guard does. at is then the node's field in that object, or "".
 	object snapshot.Ref
 	at     string
@@ -50,6 +52,7 @@ var usualValues = map[string][]string{
 	"filters.cors":                       {"true"},
 	"upgrades":                           {"websocket"},
 	"urlRewrite.path.replacePrefixMatch": {"/"},
+	"requestRedirect.statusCode":         {"301"},
 	"loadBalancer.type":                  {"RoundRobin"},
 	"backend.connectTimeout":             {"3s"},
 	"backend.httpVersion":                {"HTTP1"},
@@ -124,11 +127,14 @@ func (d *Describer) sourceOf(s Setting) Source {
 	if source, exists := d.clientSource(s.origin); exists {
 		return d.located(source)
 	}
+	if source, exists := d.backendTLSSource(s.origin); exists {
+		return d.located(source)
+	}
 	var source Source
 	switch o := s.origin; {
 	case o.global != nil:
 		source = d.globalSource(o)
-	case o.hasCeiling():
+	case o.hasCeiling(), o.isMirrorFilter():
 		source = d.routeSource(s)
 	case o.at != "":
 		source = d.featureSource(o)
@@ -225,17 +231,15 @@ func (o origin) hasCeiling() bool {
 	return record.Ceiling != ""
 }
 
+// isMirrorFilter is false for a shadow Mapping, and for the connection and header changes of a mirror.
+func (o origin) isMirrorFilter() bool {
+	isIndirect := o.serverField != "" || strings.Contains(o.field, ".requestHeaders")
+	return isBelow(o.field, "requestMirror") && !isIndirect && o.object == first(o.route.Origins)
+}
+
 func (d *Describer) routeSource(s Setting) Source {
 	o := s.origin
 	own := first(o.route.Origins)
-	// The Gateway sets the client certificate, and the routes of other APIs ignore a BackendTLSPolicy.
-	isValidation := isBelow(o.field, "backend.tls") && !isBelow(o.field, "backend.tls.clientCertificate")
-	if isValidation && own.Group == api.KindBackendTLSPolicy.Group {
-		// A backend's own settings take precedence over those of a RoutePolicy.
-		if policy := d.backendTLSPolicy(o.cluster); policy != (snapshot.Ref{}) {
-			return Source{Object: policy, Field: "spec.validation"}
-		}
-	}
 	record, isRecorded := o.route.Sources.Of(strings.Replace(o.field, ".highPriority", "", 1))
 	if isRecorded {
 		source := Source{Object: record.Object, Field: refined(d.document(record.Object), record.At, o.field)}
@@ -243,6 +247,9 @@ func (d *Describer) routeSource(s Setting) Source {
 			source.By = "policy " + record.Ceiling
 			source.Asked = askedText(record)
 		}
+		return source
+	}
+	if source, exists := d.defaultLabelSource(s); exists {
 		return source
 	}
 	if path, exists := d.ownField(o.route, o.field); exists {
@@ -270,6 +277,11 @@ func askedText(record ir.Source) string {
 // ownField returns the field of a route's object that sets a setting.
 func (d *Describer) ownField(r *ir.Route, field string) (path string, exists bool) {
 	own := first(r.Origins)
+	// The redirect to HTTPS has only the match of its object, and does not record whether that is an Ingress's default backend.
+	isKnownMatch := isBelow(field, "matches") && own.Kind != "Ingress"
+	if r.Own && r.Redirect != nil && !isKnownMatch {
+		return "", false
+	}
 	document := d.document(own)
 	for _, row := range routeFields {
 		switch {
@@ -277,17 +289,16 @@ func (d *Describer) ownField(r *ir.Route, field string) (path string, exists boo
 			continue
 		case own.Group == snapshot.EmissaryGroup:
 			return findAny(document, "spec.", row.mapping)
+		case row.ingress != "" && ingress.IsDefaultBackend(r):
+			return findAny(document, "spec.", "defaultBackend backend")
 		case own.Kind == "Ingress" && row.ingress != "":
 			return findAny(document, "spec.", row.ingress)
 		case own.Kind == "Ingress" && d.index().translators[own] != "":
 			return findAny(document, nginxAnnotation, row.nginx)
 		case r.Rule > 0:
-			path, exists = findAny(document, fmt.Sprintf("spec.rules[%d].", r.Rule-1), row.rule)
-			if exists && row.rule == row.field {
-				path, _ = find(document, path+field[len(row.field):])
-			}
+			return ruleField(document, r, row.rule, field)
 		}
-		return path, exists
+		break
 	}
 	return "", false
 }

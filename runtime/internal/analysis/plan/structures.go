@@ -236,6 +236,7 @@ func (c *collector) secretContent(p place, name string, source snapshot.Ref) {
 		c.digests[s] = digest
 	}
 	p = p.named("content")
+	p.origin.field = p.name
 	if source != (snapshot.Ref{}) {
 		p.origin = origin{describer: c.Describer, object: source}
 	}
