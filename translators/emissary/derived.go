@@ -1,7 +1,9 @@
 package emissary
 
 import (
+	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -56,8 +58,16 @@ func (f *FrontEnd) LowerMapping(o *snapshot.Object, d *Derived, v *snapshot.View
 			l.out.Diagnostics[i].Path = d.At
 		}
 	}
+	if d.Status == 0 && slices.ContainsFunc(l.out.Diagnostics, isResolverError) {
+		// The Module resource names a missing resolver. Without a route, GET /admin would reach the route for / and skip its guards.
+		closed := *d
+		closed.Status = http.StatusServiceUnavailable
+		l.out.Routes = f.LowerMapping(o, &closed, v).Routes
+	}
 	return l.out
 }
+
+func isResolverError(d snapshot.Diagnostic) bool { return d.Code == codeClusterResolver }
 
 // derive applies the options of Derived to a Mapping's route.
 func (l *translation) derive(r *ir.RouteFragment) {

@@ -66,6 +66,18 @@ func TestRouteOfARule(t *testing.T) {
 	}
 }
 
+func TestPathWithoutDefaultResolverRespondsWith503(t *testing.T) {
+	t.Parallel()
+	const module = "{apiVersion: getambassador.io/v3alpha1, kind: Module, metadata: {name: ambassador, namespace: gw}, spec: {config: {resolver: gone}}}"
+	f := translate(t, emissary.Options{Namespace: "gw"}, annotated(t, one), service, secret(), module)
+	if len(f.Routes) != 1 || len(f.Clusters) != 0 || len(f.Diagnostics) != 1 || f.Diagnostics[0].Code.ID != "CH-CLUSTER-002" {
+		t.Fatalf("%d routes, %d clusters, %v", len(f.Routes), len(f.Clusters), f.Diagnostics)
+	}
+	if r := f.Routes[0].Route; r.Match.Path != "/a" || r.Direct == nil || r.Direct.Status != 503 {
+		t.Errorf("got %+v, want status 503 for /a", r)
+	}
+}
+
 func TestSingleNamespace(t *testing.T) {
 	for namespace, ours := range map[string]bool{"app": true, "gw": false} {
 		if got := translate(t, emissary.Options{Namespace: namespace, SingleNamespace: true}, annotated(t, one), service) != nil; got != ours {
