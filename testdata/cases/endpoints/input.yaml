@@ -1,4 +1,5 @@
 # The endpoint resolver: sets without ready endpoints stay empty, addresses in two slices count once, any resolver name works, a missing Service costs its route only.
+# The requests of a Mapping without its resolver or TLSContext reach a wider Mapping, unless they would skip a guard.
 {apiVersion: getambassador.io/v3alpha1, kind: Listener, metadata: {name: http, namespace: gw}, spec: {port: 8080, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}}}
 ---
 {apiVersion: getambassador.io/v3alpha1, kind: Host, metadata: {name: any, namespace: gw}, spec: {hostname: "*", requestPolicy: {insecure: {action: Route}}}}
@@ -22,3 +23,11 @@
 {apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: lost, namespace: app}, spec: {hostname: "*", prefix: /lost/, service: no-such.ns, resolver: endpoint}}
 ---
 {apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: bad, namespace: app}, spec: {hostname: "*", prefix: /bad/, service: web, resolver: no-such-resolver}}
+---
+{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: open, namespace: app}, spec: {hostname: "*", prefix: /two/open/, service: web, resolver: no-such-resolver}}
+---
+{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: admin, namespace: app}, spec: {hostname: "*", prefix: /two/admin/, service: web, resolver: no-such-resolver}}
+---
+{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: secure, namespace: app}, spec: {hostname: "*", prefix: /two/secure/, service: web, tls: no-such-context}}
+---
+{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: office, namespace: app}, spec: {targetRefs: [{group: getambassador.io, kind: Mapping, name: admin}, {group: getambassador.io, kind: Mapping, name: secure}], ipAllow: [192.0.2.0/24]}}
