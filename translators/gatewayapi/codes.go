@@ -32,12 +32,13 @@ var (
 		"Correct the parentRef, the hostnames or the listener's allowedRoutes.")
 	codeBackend = snapshot.Unresolved.Code("CH-GATEWAY-008", "Invalid backend reference",
 		"A backendRef refers to a missing Service or port, an unsupported kind, or another namespace without a "+
-			"ReferenceGrant. Its share of requests gets status 500. The port's protocol must be UDP for a UDPRoute and TCP "+
-			"for other routes, and a GRPCRoute cannot use a WebSocket port. An ExternalName Service need not list the port, "+
-			"but needs --external-name-backends and a fully qualified name or an IP address. A backend of a custom kind needs "+
-			"that flag too, and its ReferenceGrant must name the custom kind. A BackendTLSPolicy can target it, but TLS must "+
-			"be usable and the same for all its endpoints. For a tenant's route, the tenants of both the route and the object "+
-			"must have each address in their backends, and a Service of the cluster must be the only endpoint.",
+			"ReferenceGrant. Its share of requests gets status 500, or 503 in a GRPCRoute. The port's protocol must be UDP for "+
+			"a UDPRoute and TCP for other routes, and a GRPCRoute cannot use a WebSocket port. An ExternalName Service "+
+			"need not list the port, but needs --external-name-backends and a fully qualified name or an IP address. "+
+			"A backend of a custom kind needs that flag too, and its ReferenceGrant must name the custom kind. "+
+			"A BackendTLSPolicy can target it, but TLS must be usable and the same for all its endpoints. "+
+			"For a tenant's route, the tenants of both the route and the object must have each address in their backends, "+
+			"and a Service of the cluster must be the only endpoint.",
 		"Correct the reference, create the Service, or create the ReferenceGrant.")
 	codeValue = snapshot.Invalid.Code("CH-GATEWAY-009", "Invalid value",
 		"A rule's match, filter or duration, or a name in a policy, is invalid. Requests for the rule get status 500, and an impossible match is omitted. Other rules are not affected.",
