@@ -281,7 +281,7 @@ func badPath(path string, kind networking.PathType) string {
 	}
 	for _, part := range []string{"//", "/./", "/../", "%2f", "%2F"} {
 		if strings.Contains(path, part) {
-			return fmt.Sprintf("contains %q, which path normalization removes before matching", part)
+			return fmt.Sprintf("contains %q, which Kubernetes does not allow with pathType %s", part, kind)
 		}
 	}
 	if strings.HasSuffix(path, "/.") || strings.HasSuffix(path, "/..") {
