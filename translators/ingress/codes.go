@@ -16,7 +16,7 @@ var (
 		"The path does not begin with \"/\", can never match a request, or has an unknown pathType. It is not served.",
 		"Write an absolute path, and pathType Exact, Prefix or ImplementationSpecific.")
 	codeBackend = snapshot.Invalid.Code("CH-INGRESS-005", "Invalid Ingress backend",
-		"The backend refers to a missing Service or port, or to another kind of resource. Requests get status 503.",
+		"The backend omits the Service name or port, has an invalid one, or refers to another kind of resource. Requests get status 503.",
 		"Refer to a Service in the namespace of the Ingress, and to one of its ports by number or name.")
 	codePort = snapshot.Unresolved.Code("CH-INGRESS-009", "Unresolved port name in an Ingress backend",
 		"The Service does not exist or has no port with this name. Requests get status 503 until the port exists.",
