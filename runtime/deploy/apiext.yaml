@@ -3330,7 +3330,7 @@ spec:
                   description: flush_interval_time is the longest wait before entries are sent, in seconds; default 1.
                   type: integer
                 grpc:
-                  description: grpc uses HTTP/2 to the service; default false.
+                  description: grpc has no effect; HTTP/2 is always used.
                   type: boolean
                 service:
                   description: service is the service to send to, "[scheme://]host[:port]".
@@ -3484,7 +3484,7 @@ spec:
                   description: flush_interval_time is the longest wait before entries are sent, in seconds; default 1.
                   type: integer
                 grpc:
-                  description: grpc uses HTTP/2 to the service; default false.
+                  description: grpc has no effect; HTTP/2 is always used.
                   type: boolean
                 service:
                   description: service is the service to send to, "[scheme://]host[:port]".
@@ -3639,7 +3639,7 @@ spec:
                   description: flush_interval_time is the longest wait before entries are sent, in seconds; default 1.
                   type: integer
                 grpc:
-                  description: grpc uses HTTP/2 to the service; default false.
+                  description: grpc has no effect; HTTP/2 is always used.
                   type: boolean
                 protocol_version:
                   description: protocol_version is Envoy's transport version; default v2, and only v3 works.

@@ -20,7 +20,7 @@ type LogServiceSpec struct {
 	FlushIntervalTime *Seconds `json:"flush_interval_time,omitzero"`
 	// FlushIntervalByteSize is the amount of bytes at which entries are sent at once; default 16384.
 	FlushIntervalByteSize *int64 `json:"flush_interval_byte_size,omitzero"`
-	// GRPC uses HTTP/2 to the service; default false.
+	// GRPC has no effect; HTTP/2 is always used.
 	GRPC *bool `json:"grpc,omitzero"`
 	// StatsName is the cluster's name in statistics. Emissary accepts it without effect.
 	StatsName string `json:"stats_name,omitzero"`
