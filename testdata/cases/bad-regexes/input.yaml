@@ -7,7 +7,7 @@
 ---
 {apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: tpl, namespace: app}, spec: {host: "am.{{CLUSTER}}.*(", host_regex: true, prefix: /, service: b}}
 ---
-{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: long, namespace: app}, spec: {hostname: "*", prefix: /long/, regex_headers: {x-forwarded-for: "(10[.]1[.][0-9]{1,3}[.][0-9]{1,3})|(10[.]2[.][0-9]{1,3}[.][0-9]{1,3})|(10[.]3[.][0-9]{1,3}[.][0-9]{1,3})"}, service: a}}
+{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: long, namespace: app}, spec: {hostname: "*", prefix: /long/, regex_headers: {x-forwarded-for: "[0-9.]{1,300}"}, service: a}}
 ---
 {apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: group, namespace: app}, spec: {hostname: "*", prefix: /group/, service: a, regex_rewrite: {pattern: "/group/(.*)", substitution: "/\\2"}}}
 ---

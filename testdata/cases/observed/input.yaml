@@ -1,4 +1,4 @@
-# Access logs and traces go to services; one that Envoy has no driver for is refused.
+# Access logs and traces go to services; a LogService always uses HTTP/2, and a second TracingService is ignored.
 {apiVersion: getambassador.io/v3alpha1, kind: Listener, metadata: {name: clear, namespace: gw}, spec: {port: 8080, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}}}
 ---
 {apiVersion: getambassador.io/v3alpha1, kind: Host, metadata: {name: star, namespace: gw}, spec: {hostname: "*", requestPolicy: {insecure: {action: Route}}}}
@@ -7,7 +7,7 @@
 ---
 {apiVersion: getambassador.io/v3alpha1, kind: TracingService, metadata: {name: tracing, namespace: gw}, spec: {service: "zipkin:9411", driver: zipkin}}
 ---
-{apiVersion: getambassador.io/v3alpha1, kind: TracingService, metadata: {name: second, namespace: zzz}, spec: {service: "l:80", driver: lightstep}}
+{apiVersion: getambassador.io/v3alpha1, kind: TracingService, metadata: {name: second, namespace: zzz}, spec: {service: "l:80", driver: zipkin}}
 ---
 {apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: all, namespace: gw}, spec: {hostname: "*", prefix: /, service: "svc:8080"}}
 ---
