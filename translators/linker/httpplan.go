@@ -19,7 +19,7 @@ type httpPlan struct {
 	listener *ir.ListenerFragment
 	out      *ir.Listener
 	hosts    []*ir.HostFragment
-	index    hostIndex       // of hosts
+	index    hostIndex       // of hosts, and for HTTP/3 of the port's guarded hosts over TCP
 	tcpNames map[string]bool // server names that TCP routes use
 }
 

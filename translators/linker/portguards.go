@@ -88,7 +88,7 @@ func (l *Linker) platformHosts(t *topology, lf *ir.ListenerFragment, all []*ir.H
 		return nil
 	}
 	platform := filter(all, func(h *ir.HostFragment) bool {
-		return h.Origin != nil && h.Origin.Kind == "Host" && !h.Synthesized && l.grants.Owner(h.Origin.Namespace).Platform && bindingSelects(lf.Hosts, h)
+		return h.Origin != nil && h.Origin.Kind == "Host" && !h.Synthesized && l.grants.Owner(h.Origin.Namespace).Platform && t.portSelects(lf, h)
 	})
 	if !slices.ContainsFunc(platform, func(h *ir.HostFragment) bool { return h.Demanding || t.targeted.guarded(h) }) {
 		return nil

@@ -1,6 +1,10 @@
 package linker
 
-import "github.com/chancery-gateway/chancery/translators/ir"
+import (
+	"slices"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
 
 // quicObstacle returns why a host cannot be served over HTTP/3, or "" if it can. A client must not be able to bypass the host's TLS
 // requirements by switching protocols.
@@ -23,12 +27,40 @@ func quicTLS(t *ir.DownstreamTLS) *ir.DownstreamTLS {
 	return &q
 }
 
-// planQUIC records which hosts are served over HTTP/3 on each address and port.
+// tcpListenerOf returns the position in claims of the HTTP listener that has a UDP listener's address and port over TCP, or -1.
+func (t *topology) tcpListenerOf(lf *ir.ListenerFragment) int {
+	if !lf.UDP {
+		return -1
+	}
+	return slices.IndexFunc(t.claims, func(o *ir.ListenerFragment) bool {
+		return o.HTTP && !o.UDP && o.Address == lf.Address && o.Port == lf.Port
+	})
+}
+
+// portSelects reports whether the host's guards count on the listener. Those of a port's TCP listener also count over HTTP/3.
+func (t *topology) portSelects(lf *ir.ListenerFragment, h *ir.HostFragment) bool {
+	if bindingSelects(lf.Hosts, h) {
+		return true
+	}
+	tcp := t.tcpListenerOf(lf)
+	return tcp >= 0 && bindingSelects(t.claims[tcp].Hosts, h)
+}
+
+// hasGuards reports whether the host rejects some clients, or all of them because it fails closed.
+func (t *topology) hasGuards(h *ir.HostFragment) bool {
+	return h.Demanding || h.Closed != "" || t.targeted.guarded(h)
+}
+
+// planQUIC records which hosts are served over HTTP/3 on each address and port, and which have guards there over TCP.
 func (t *topology) planQUIC(listeners []*ir.ListenerFragment, resolved [][]*ir.HostFragment) {
 	t.quic = map[port]map[*ir.HostFragment]bool{}
+	t.guardedOverTCP = map[*ir.ListenerFragment][]*ir.HostFragment{}
 	for i, lf := range listeners {
 		if !lf.UDP {
 			continue
+		}
+		if tcp := t.tcpListenerOf(lf); tcp >= 0 {
+			t.guardedOverTCP[lf] = filter(resolved[tcp], t.hasGuards)
 		}
 		served := map[*ir.HostFragment]bool{}
 		for _, h := range resolved[i] {

@@ -40,7 +40,10 @@ func (l *Linker) reservedHosts(t *topology, lf *ir.ListenerFragment, hosts, reso
 	if len(wildcards) == 0 {
 		return nil, nil
 	}
-	candidates := filter(hosts, func(h *ir.HostFragment) bool { return !l.unassignedHost(h) && bindingSelects(lf.Hosts, h) })
+	candidates := filter(hosts, func(h *ir.HostFragment) bool {
+		guardsPort := t.hasGuards(h) && t.portSelects(lf, h)
+		return !l.unassignedHost(h) && (guardsPort || bindingSelects(lf.Hosts, h))
+	})
 	trusted, tlsTrusted := indexHosts(candidates), indexHosts(filter(candidates, func(h *ir.HostFragment) bool { return h.TLS != nil }))
 	tlsWildcards := indexHosts(filter(wildcards, func(h *ir.HostFragment) bool {
 		return !t.borrowsTLS(h) || slices.ContainsFunc(tlsTrusted.Covering(h.SNI), func(evicted *ir.HostFragment) bool { return evicted.Domain == h.Domain })

@@ -37,6 +37,8 @@ type topology struct {
 	lackingSettings  []*ir.SectionFragment
 	// quic are the hosts that are served over HTTP/3, by address and port.
 	quic map[port]map[*ir.HostFragment]bool
+	// guardedOverTCP are the hosts with guards that a UDP listener's port has over TCP.
+	guardedOverTCP map[*ir.ListenerFragment][]*ir.HostFragment
 
 	rejectedRoutes []RouteRefusal
 	targeted       targetedHosts
@@ -301,7 +303,8 @@ func (l *Linker) attachListener(t *topology, lf *ir.ListenerFragment, attached, 
 	if lf.Origin != nil {
 		out.Origins = []ir.Origin{lf.Origin.Ref}
 	}
-	index := indexHosts(attached)
+	// Over HTTP/3, a wildcard must not serve a guarded host that only the TCP listener selects.
+	index := indexHosts(slices.Concat(attached, t.guardedOverTCP[lf]))
 	var catchAll bool
 	var takenNames map[string]bool
 	if !lf.UDP {
@@ -343,9 +346,9 @@ func (l *Linker) resolveHosts(t *topology, lf *ir.ListenerFragment, hosts []*ir.
 			bound[h] = true
 			attached = append(attached, h)
 			claims[h.Domain] = append(claims[h.Domain], h)
-			if !h.Shared && !h.Synthesized && h.Origin != nil {
-				named[h.SNI] = append(named[h.SNI], h)
-			}
+		}
+		if !h.Shared && !h.Synthesized && h.Origin != nil && t.portSelects(lf, h) {
+			named[h.SNI] = append(named[h.SNI], h)
 		}
 	}
 	out, winners := attached[:0:0], map[string]*ir.HostFragment{}
