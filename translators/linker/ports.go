@@ -1,10 +1,12 @@
 package linker
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -77,6 +79,36 @@ func (p *configPlan) excludeWildcards(excluded []*ir.HostFragment, serves func(*
 			if w.domain != r.SNI && w.host != last {
 				w.host.exclusions, last = append(w.host.exclusions, l.misdirectedRoute(r.SNI, t)), w.host
 			}
+		}
+	}
+}
+
+// reportGuardsOfOnePort warns about a host such as "a.test:8443" if a wildcard serves "a.test" without its guards. The name stays
+// open, because that can be intended: a public site can have a port for administrators.
+func (p *httpPlan) reportGuardsOfOnePort(allowsClearText bool) {
+	lf := p.listener
+	if lf.UDP { // Its hosts are reported on their TCP listener.
+		return
+	}
+	onlyTLS := lf.TLS && lf.Security == ir.SecuritySecure
+	for _, h := range p.hosts {
+		if h.Domain == h.SNI || h.Closed != "" {
+			continue
+		}
+		wider := narrowest(indexHosts(filter(p.index.Covering(h.SNI), func(o *ir.HostFragment) bool { return o.Domain == o.SNI })), h.SNI)
+		if wider == nil || wider.SNI == h.SNI || wider.Closed != "" {
+			continue
+		}
+		own, other := preludeFor(lf.Security, h.Insecure, lf.Chain, false), preludeFor(lf.Security, wider.Insecure, lf.Chain, false)
+		servedInClear := allowsClearText && !onlyTLS && other != preludeRedirectAll && other != preludeRejectAll
+		servedOverTLS := lf.TLS && h.TLS != nil && wider.TLS != nil && tlsIdentity(h.TLS) == tlsIdentity(wider.TLS)
+		needsTLS := h.Demanding || h.Insecure == ir.InsecureReject
+		skipsTLS := needsTLS && servedInClear && own != preludeNone && other == preludeNone
+		skipsPolicy := p.topology.targeted.guarded(h) && (servedInClear || servedOverTLS)
+		if skipsTLS || skipsPolicy {
+			p.report(h, snapshot.Warning, codeGuardsOfOnePort, "spec.hostname",
+				fmt.Sprintf("on listener %s, %s serves %q without this Host's guards if a request omits the port", lf.Name, nameOf(wider.Origin), h.SNI),
+				"remove the port from the hostname, or create a Host for the name without a port")
 		}
 	}
 }
