@@ -85,6 +85,8 @@ type Options struct {
 
 	// compares is set if there are several revisions.
 	compares bool
+	// readsWith is set while the paths of With are read.
+	readsWith bool
 	// assumesHost, if set, reports whether an invalid host gets a stand-in.
 	assumesHost func(host string) bool
 }
@@ -235,6 +237,7 @@ func (o Options) WithOf(isLast bool) []string {
 // includeWith adds the objects of --with to the revisions. It returns the number of kustomizations that it found.
 func (o Options) includeWith(ctx context.Context, revisions []*Revision) (kustomizations int, err error) {
 	o.Render = nil
+	o.readsWith = true
 	var shared *Revision
 	for _, r := range revisions {
 		paths := r.options.With
@@ -325,6 +328,7 @@ func (r *Revision) prepare(d *manifest.Document, namespace string) bool {
 	if namespace != "" {
 		d.JSON = api.WithDefaultNamespace(d.JSON, namespace)
 	}
+	r.placeOwnKind(d, cmp.Or(namespace, r.options.DefaultNamespace))
 	r.recordEncrypted(d)
 	written := render.StandIns{}
 	maps.Copy(written, render.Substitute(d, r.options.Vars, r.options.GatewayVariables))
