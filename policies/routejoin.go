@@ -1,11 +1,14 @@
 package policies
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+
+	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/policies/internal/patch"
 	"github.com/chancery-gateway/chancery/policies/merge"
@@ -43,11 +46,17 @@ type retryFields struct {
 }
 
 // routeClaim returns the settings of an object's route in the shape of a Mapping's spec.
-func routeClaim(e *objectState, r *ir.Route) merge.Claim {
+func routeClaim(e *objectState, r *ir.Route, answer *resolution) merge.Claim {
 	fields := routeFields{CORS: r.CORS}
 	if f := r.Forward; f != nil {
 		fields.Timeout, fields.IdleTimeout = &f.TimeoutMillis, f.IdleTimeoutMillis
 		fields.Retry, fields.Upgrades = (*retryFields)(f.Retry), f.Upgrades
+		// The other strategies compare numbers, so for them a route without a timeout is unlimited.
+		strategy := cmp.Or(answer.Fields["spec.timeout_ms"], answer.Default, merge.FirstWins)
+		picksByAge := strategy == merge.FirstWins || strategy == merge.LastWins
+		if picksByAge && omitsTimeout(e.object, r) {
+			fields.Timeout = nil
+		}
 	}
 	if auth, ok := r.Filters[ir.FilterExtAuthz].(*ir.ExtAuthzRoute); ok {
 		fields.BypassAuth, fields.AuthContext = auth.Disabled, auth.Context
@@ -55,6 +64,20 @@ func routeClaim(e *objectState, r *ir.Route) merge.Claim {
 	text, _ := json.Marshal(fields) // plain data
 	spec, _ := patch.Decode(text).(map[string]any)
 	return merge.Claim{ID: e.object.Ref.String(), Parent: e.selection.owner == "", Spec: spec}
+}
+
+// omitsTimeout reports whether a forwarding route has no request timeout only because nothing sets one.
+func omitsTimeout(o *snapshot.Object, r *ir.Route) bool {
+	// A written timeout of 0 also sets the idle timeout, except in an HTTPRoute's rule that limits each try.
+	if r.Forward.TimeoutMillis != 0 || r.Forward.IdleTimeoutMillis != nil {
+		return false
+	}
+	spec, isHTTPRoute := o.Spec.(*gw.HTTPRouteSpec)
+	if n := int(r.Rule); isHTTPRoute && n > 0 && n <= len(spec.Rules) {
+		written := spec.Rules[n-1].Timeouts
+		return written == nil || written.Request == nil
+	}
+	return true
 }
 
 // withFields returns a copy of the fragment with merged settings.
@@ -76,9 +99,12 @@ func withFields(f *ir.RouteFragment, spec map[string]any) (*ir.RouteFragment, er
 	if fields.BypassAuth || len(fields.AuthContext) > 0 {
 		r.Filters[ir.FilterExtAuthz] = &ir.ExtAuthzRoute{Disabled: fields.BypassAuth, Context: fields.AuthContext}
 	}
-	if r.Forward != nil && fields.Timeout != nil {
+	if r.Forward != nil {
 		forward := *r.Forward
-		forward.TimeoutMillis, forward.IdleTimeoutMillis = *fields.Timeout, fields.IdleTimeout
+		if fields.Timeout != nil {
+			forward.TimeoutMillis = *fields.Timeout
+		}
+		forward.IdleTimeoutMillis = fields.IdleTimeout
 		forward.Retry, forward.Upgrades = (*ir.RetryPolicy)(fields.Retry), fields.Upgrades
 		r.Forward = &forward
 	}
@@ -93,7 +119,7 @@ func (a *Admitter) joinRoutes(m *claimState, by *decidingRule, winner *objectSta
 		if len(own) == 0 {
 			return nil
 		}
-		claims = append(claims, routeClaim(e, own[0].Route))
+		claims = append(claims, routeClaim(e, own[0].Route, answer))
 	}
 	joined := map[*ir.RouteFragment]*ir.RouteFragment{}
 	for _, e := range entries {
@@ -102,7 +128,7 @@ func (a *Admitter) joinRoutes(m *claimState, by *decidingRule, winner *objectSta
 		}
 		for _, f := range m.routes.fragments[e.object.Ref] {
 			// Each route of the split is merged on its own, in the winner's position.
-			claims[slices.Index(remaining, winner)] = routeClaim(winner, f.Route)
+			claims[slices.Index(remaining, winner)] = routeClaim(winner, f.Route, answer)
 			spec, fields, rejected, err := merge.Merge(slices.Clone(claims), answer.Fields, answer.Default)
 			if err != nil {
 				return err

@@ -1,4 +1,4 @@
-# The oldest route receives the requests, and keeps its timeout of 20 s.
+# The oldest route receives the requests, and keeps its timeout of 20 s. /unset gets the 5 s of the newer route, and /none only its retries.
 {apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {name: chancery}, spec: {controllerName: chancery.dev/gateway-controller}}
 ---
 apiVersion: gateway.networking.k8s.io/v1
@@ -39,3 +39,39 @@ spec:
   hostnames: [shop.test]
   rules:
   - {matches: [{path: {value: /web}}], timeouts: {request: 5s}, backendRefs: [{name: web, port: 80}]}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata: {name: older-unset, namespace: shop, creationTimestamp: "2024-01-01T00:00:00Z"}
+spec:
+  parentRefs: [{name: edge, namespace: default}]
+  hostnames: [shop.test]
+  rules:
+  - {matches: [{path: {value: /unset}}], backendRefs: [{name: web, port: 80}]}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata: {name: newer-unset, namespace: blog, creationTimestamp: "2024-01-02T00:00:00Z"}
+spec:
+  parentRefs: [{name: edge, namespace: default}]
+  hostnames: [shop.test]
+  rules:
+  - {matches: [{path: {value: /unset}}], timeouts: {request: 5s}, backendRefs: [{name: web, port: 80}]}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata: {name: older-none, namespace: shop, creationTimestamp: "2024-01-01T00:00:00Z"}
+spec:
+  parentRefs: [{name: edge, namespace: default}]
+  hostnames: [shop.test]
+  rules:
+  - {matches: [{path: {value: /none}}], backendRefs: [{name: web, port: 80}]}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata: {name: newer-none, namespace: blog, creationTimestamp: "2024-01-02T00:00:00Z"}
+spec:
+  parentRefs: [{name: edge, namespace: default}]
+  hostnames: [shop.test]
+  rules:
+  - {matches: [{path: {value: /none}}], retry: {attempts: 3}, backendRefs: [{name: web, port: 80}]}

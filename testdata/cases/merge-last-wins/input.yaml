@@ -1,4 +1,4 @@
-# The oldest route receives the requests, with the newest route's timeout of 5 s.
+# The oldest route receives the requests, with the newest route's timeout of 5 s. /unset keeps its 20 s, but a written 0s wins on /zero and /tries.
 {apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {name: chancery}, spec: {controllerName: chancery.dev/gateway-controller}}
 ---
 apiVersion: gateway.networking.k8s.io/v1
@@ -39,3 +39,57 @@ spec:
   hostnames: [shop.test]
   rules:
   - {matches: [{path: {value: /web}}], timeouts: {request: 5s}, backendRefs: [{name: web, port: 80}]}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata: {name: older-unset, namespace: shop, creationTimestamp: "2024-01-01T00:00:00Z"}
+spec:
+  parentRefs: [{name: edge, namespace: default}]
+  hostnames: [shop.test]
+  rules:
+  - {matches: [{path: {value: /unset}}], timeouts: {request: 20s}, backendRefs: [{name: web, port: 80}]}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata: {name: newer-unset, namespace: blog, creationTimestamp: "2024-01-02T00:00:00Z"}
+spec:
+  parentRefs: [{name: edge, namespace: default}]
+  hostnames: [shop.test]
+  rules:
+  - {matches: [{path: {value: /unset}}], backendRefs: [{name: web, port: 80}]}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata: {name: older-zero, namespace: shop, creationTimestamp: "2024-01-01T00:00:00Z"}
+spec:
+  parentRefs: [{name: edge, namespace: default}]
+  hostnames: [shop.test]
+  rules:
+  - {matches: [{path: {value: /zero}}], timeouts: {request: 20s}, backendRefs: [{name: web, port: 80}]}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata: {name: newer-zero, namespace: blog, creationTimestamp: "2024-01-02T00:00:00Z"}
+spec:
+  parentRefs: [{name: edge, namespace: default}]
+  hostnames: [shop.test]
+  rules:
+  - {matches: [{path: {value: /zero}}], timeouts: {request: 0s}, backendRefs: [{name: web, port: 80}]}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata: {name: older-tries, namespace: shop, creationTimestamp: "2024-01-01T00:00:00Z"}
+spec:
+  parentRefs: [{name: edge, namespace: default}]
+  hostnames: [shop.test]
+  rules:
+  - {matches: [{path: {value: /tries}}], timeouts: {request: 20s}, backendRefs: [{name: web, port: 80}]}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata: {name: newer-tries, namespace: blog, creationTimestamp: "2024-01-02T00:00:00Z"}
+spec:
+  parentRefs: [{name: edge, namespace: default}]
+  hostnames: [shop.test]
+  rules:
+  - {matches: [{path: {value: /tries}}], timeouts: {request: 0s, backendRequest: 2s}, retry: {attempts: 1}, backendRefs: [{name: web, port: 80}]}

@@ -1,4 +1,4 @@
-# The highest timeout applies: 20 s on /a, and none on /b, because 0 counts as unlimited.
+# The highest timeout applies: 20 s on /a, and none on /b, because 0 counts as unlimited. So does the missing timeout on /unset.
 {apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {name: chancery}, spec: {controllerName: chancery.dev/gateway-controller}}
 ---
 apiVersion: gateway.networking.k8s.io/v1
@@ -57,3 +57,21 @@ spec:
   hostnames: [shop.test]
   rules:
   - {matches: [{path: {value: /b}}], timeouts: {request: 0s}, backendRefs: [{name: web, port: 80}]}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata: {name: older-unset, namespace: shop, creationTimestamp: "2024-01-01T00:00:00Z"}
+spec:
+  parentRefs: [{name: edge, namespace: default}]
+  hostnames: [shop.test]
+  rules:
+  - {matches: [{path: {value: /unset}}], timeouts: {request: 20s}, backendRefs: [{name: web, port: 80}]}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata: {name: newer-unset, namespace: blog, creationTimestamp: "2024-01-02T00:00:00Z"}
+spec:
+  parentRefs: [{name: edge, namespace: default}]
+  hostnames: [shop.test]
+  rules:
+  - {matches: [{path: {value: /unset}}], backendRefs: [{name: web, port: 80}]}

@@ -1,4 +1,4 @@
-# The claim on /a equals the oldest, and is merged. The claim on /b differs, and is rejected.
+# The claim on /a equals the oldest, and is merged. The claim on /b differs, and is rejected. So is the claim without a timeout on /unset.
 {apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {name: chancery}, spec: {controllerName: chancery.dev/gateway-controller}}
 ---
 apiVersion: gateway.networking.k8s.io/v1
@@ -57,3 +57,21 @@ spec:
   hostnames: [shop.test]
   rules:
   - {matches: [{path: {value: /b}}], timeouts: {request: 9s}, backendRefs: [{name: web, port: 80}]}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata: {name: older-unset, namespace: shop, creationTimestamp: "2024-01-01T00:00:00Z"}
+spec:
+  parentRefs: [{name: edge, namespace: default}]
+  hostnames: [shop.test]
+  rules:
+  - {matches: [{path: {value: /unset}}], timeouts: {request: 20s}, backendRefs: [{name: web, port: 80}]}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata: {name: newer-unset, namespace: blog, creationTimestamp: "2024-01-02T00:00:00Z"}
+spec:
+  parentRefs: [{name: edge, namespace: default}]
+  hostnames: [shop.test]
+  rules:
+  - {matches: [{path: {value: /unset}}], backendRefs: [{name: web, port: 80}]}
