@@ -23,7 +23,7 @@ granted(backend) if {
 }
 
 deny contains {
-	"msg": sprintf("the service is in namespace %s, which has no ReferenceGrant for %s", [backend.namespace, home]),
+	"msg": sprintf("the service is in namespace %s, which has no ReferenceGrant for the kind %s in %s", [backend.namespace, input.origin.kind, home]),
 	"path": backend.field,
 } if {
 	some backend in input.route.backends
