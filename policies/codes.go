@@ -45,6 +45,6 @@ var (
 		"Separate the policies with match or input.kind, or combine their rules. To exempt a route from a ceiling, use a PolicyException.")
 	// CodeBound reports a value that a ceiling replaced.
 	CodeBound = snapshot.Notice.Code("CH-POLICY-073", "Setting limited by a platform default",
-		"A tenant's route or RoutePolicy overrides a default of the platform's Module resource. A merge policy, or the built-in rule for security fields, limits the value.",
+		"A route or RoutePolicy overrides a value of a parent RoutePolicy, or a tenant overrides a default of the platform's Module resource. A merge policy's ceiling or floor, or the built-in rule for security fields, limits the value.",
 		"Use a value that the platform allows. `chancery policy explain` shows the source of each field.")
 )

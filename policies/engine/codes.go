@@ -47,7 +47,8 @@ var (
 		"Policy IDs must be unique. The ID is the name of a Policy object. Without such an object, it is custom.id or the last part of the Rego package name.",
 		"Remove or rename one of the two policies. To configure a loaded Rego package, name it in spec.package of the Policy.")
 	codeTooBig = snapshot.Notice.Code("CH-POLICY-030", "Policy size limit exceeded",
-		"A Rego module or a set of Rego modules exceeds a size limit.", "Split the Rego module, or remove unused code.")
+		"A Rego module or a set of Rego modules exceeds a size limit, or a tenant has more Policies than its maxPolicies.",
+		"Split the Rego module, or remove unused code. For maxPolicies, remove a Policy or raise the limit.")
 	codeNamespace = snapshot.Forbidden.Code("CH-POLICY-031", "Policy object in an unauthorized namespace",
 		"Policies and exceptions take effect only in platform namespaces. Tenant policies take effect only in the namespaces of their Tenant.",
 		"For a team's policy, add the namespace to spec.namespaces of its Tenant. For a platform policy, set metadata.namespace to Chancery's namespace, which commands take from --namespace.")
@@ -87,7 +88,8 @@ var (
 		"The policy exceeded the limit of 100 results for one object. It fails closed unless onFailure is open.",
 		"Return one result for each violation.")
 	CodeShape = snapshot.Denied.Code("CH-POLICY-047", "Invalid policy result",
-		"deny and warn must return strings, or objects with msg, path and details. mutate must return operations with op, path and value.", "Correct the rule at the reported position.")
+		"deny and warn must return strings, or objects with msg, path and details. mutate must return operations with op, path and value. A merge also fails with this code, as when a strategy does not fit a field's values.",
+		"Correct the rule at the reported position.")
 	CodeBroken = snapshot.Denied.Code("CH-POLICY-048", "Object matches a failed policy",
 		"A policy that matches the object is invalid or quarantined. The object cannot be evaluated and is not admitted.", "The object needs no change. The owner of the policy must fix the error that is reported for the policy.")
 	CodeOrder = snapshot.Notice.Code("CH-POLICY-072", "Merge policy depends on claim order",

@@ -1,5 +1,5 @@
-# The entries of modules have names, so the claims on /a/ are merged. Those of circuit_breakers have none, so that merge fails, and the oldest
-# claim on /b/ wins.
+# The services of both Module resources are joined and sorted by name. The oldest claim wins z.One, so it has only the method Get.
+# The entries of circuit_breakers have no name, so that merge fails, and the oldest claim on /b/ wins.
 apiVersion: getambassador.io/v3alpha1
 kind: Listener
 metadata: {name: http, namespace: default}
@@ -23,27 +23,9 @@ spec:
   rego: |
     package chancery.merge.routes
 
-    fields := {"spec.modules": "append-by-key", "spec.circuit_breakers": "append-by-key"}
+    resolve := {"fields": {"spec.config.grpc_stats.services": "append-by-key"}} if input.kind == "Module"
 
-    resolve := {"fields": fields, "default": "first-wins"} if input.kind == "Mapping"
----
-apiVersion: getambassador.io/v3alpha1
-kind: Mapping
-metadata: {name: older-a, namespace: shop, creationTimestamp: "2024-01-01T00:00:00Z"}
-spec:
-  hostname: shop.test
-  prefix: /a/
-  service: web
-  modules: [{name: one}]
----
-apiVersion: getambassador.io/v3alpha1
-kind: Mapping
-metadata: {name: newer-a, namespace: blog, creationTimestamp: "2024-01-02T00:00:00Z"}
-spec:
-  hostname: shop.test
-  prefix: /a/
-  service: web
-  modules: [{name: two}]
+    resolve := {"fields": {"spec.circuit_breakers": "append-by-key"}} if input.kind == "Mapping"
 ---
 apiVersion: getambassador.io/v3alpha1
 kind: Mapping
@@ -62,3 +44,15 @@ spec:
   prefix: /b/
   service: web
   circuit_breakers: [{max_requests: 20}]
+---
+apiVersion: getambassador.io/v3alpha1
+kind: Module
+metadata: {name: ambassador, namespace: default, creationTimestamp: "2024-01-01T00:00:00Z"}
+spec:
+  config: {grpc_stats: {services: [{name: z.One, method_names: [Get]}]}}
+---
+apiVersion: getambassador.io/v3alpha1
+kind: Module
+metadata: {name: ambassador, namespace: blog, creationTimestamp: "2024-01-02T00:00:00Z"}
+spec:
+  config: {grpc_stats: {services: [{name: z.One, method_names: [Put]}, {name: a.Two, method_names: [List]}]}}
