@@ -22,7 +22,7 @@ var (
 		"No Host and no TCPMapping attaches to the Listener, so there is nothing to serve on its port.",
 		"Create a Host that its hostBinding selects, or correct the hostBinding.")
 	codeNoListener = snapshot.Unresolved.Code("CH-LINK-005", "Host matches no Listener",
-		"No Listener's hostBinding selects the Host.",
+		"No Listener's hostBinding selects the Host, or the Ingress with this tls entry.",
 		"Create a Listener, or correct its hostBinding or the Host's namespace and labels.")
 	codeTLSConflict = snapshot.Conflict.Code("CH-LINK-006", "Conflicting TLS settings for a server name",
 		"Two Hosts that differ only in the port have different certificates or TLS settings for one server name, or two "+

@@ -142,8 +142,11 @@ func (l *Linker) rebuildTopology() {
 	for _, h := range hosts {
 		markUsed(h.Origin, bound[h])
 		if !bound[h] && h.Origin != nil && !h.Synthesized {
-			t.diagnostics = append(t.diagnostics, h.Origin.About(snapshot.Warning, codeNoListener, h.At,
-				fmt.Sprintf("no Listener selects the Host, so %q is not served", h.Domain), "create a Listener whose hostBinding selects it"))
+			message := fmt.Sprintf("no Listener selects the Host, so %q is not served", h.Domain)
+			if h.Origin.Kind == "Ingress" && h.TLS != nil { // Another Host can still serve its rules.
+				message = fmt.Sprintf("no Listener selects the Ingress, so its certificate for %q is not served", h.Domain)
+			}
+			t.diagnostics = append(t.diagnostics, h.Origin.About(snapshot.Warning, codeNoListener, h.At, message, "create a Listener whose hostBinding selects it"))
 		}
 	}
 	slices.SortFunc(t.listeners, func(a, b *ir.Listener) int { return strings.Compare(a.Name, b.Name) })
