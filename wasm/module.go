@@ -26,6 +26,8 @@ import (
 // module is compiled code together with its spec. All sets that contain it share it. Only warnings and refs change after promotion;
 // the pool, result cache, breakers, stats and recorder have their own locks.
 type module struct {
+	// serial is unique in the process.
+	serial   uint64
 	spec     Spec
 	code     *code
 	phases   []abi.Phase
@@ -53,6 +55,8 @@ type module struct {
 	refs int
 }
 
+var moduleSerials atomic.Uint64
+
 // newModule combines compiled code with a spec that has passed checkGrant.
 func newModule(spec Spec, c *code, now func() time.Time) (*module, error) {
 	denied := spec.Grant.denied(c.info.Manifest)
@@ -76,6 +80,7 @@ func newModule(spec Spec, c *code, now func() time.Time) (*module, error) {
 		limits:   effectiveLimits(m.Limits, spec.Grant.Limits),
 		scope:    scope{manifest: masks(m.Writes), grant: masks(spec.Grant.Writes), namespaces: spec.Grant.Namespaces},
 		fields:   declaredFields(m),
+		serial:   moduleSerials.Add(1),
 		results:  newResultCache(maxCachedResults),
 		breakers: &breakers{now: now},
 		stats:    newStats(now),

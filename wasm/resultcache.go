@@ -33,6 +33,8 @@ type unitResult struct {
 	lookups     []recordedLookup
 	// checked links the writes to those of earlier modules that they do not conflict with. It is nil before the first reuse.
 	checked *writeChain
+	// settled is set on the result of a unit's first module.
+	settled *settledUnit
 	// excluded are the members that the module failed on. division is set if the unit was translated in parts.
 	excluded []Exclusion
 	division *division
@@ -45,9 +47,15 @@ type unitResult struct {
 // resultCache is an LRU cache of the last successful result for each unit.
 type resultCache struct {
 	mu      sync.Mutex
-	entries map[unitKey]*list.Element
+	entries map[unitKey]resultSlot
 	order   list.List
 	limit   int
+}
+
+// resultSlot repeats the result's sources, because each compile passes those of all results to drop.
+type resultSlot struct {
+	*list.Element
+	sources []snapshot.Ref
 }
 
 type resultCacheEntry struct {
@@ -56,14 +64,14 @@ type resultCacheEntry struct {
 }
 
 func newResultCache(limit int) *resultCache {
-	return &resultCache{entries: map[unitKey]*list.Element{}, limit: limit}
+	return &resultCache{entries: map[unitKey]resultSlot{}, limit: limit}
 }
 
 // get returns the last successful result for the unit, or nil. The caller must compare its input hash.
 func (m *resultCache) get(k unitKey) *unitResult {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	e := m.entries[k]
+	e := m.entries[k].Element
 	if e == nil {
 		return nil
 	}
@@ -74,12 +82,13 @@ func (m *resultCache) get(k unitKey) *unitResult {
 func (m *resultCache) put(k unitKey, a *unitResult) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if e := m.entries[k]; e != nil {
+	if e := m.entries[k].Element; e != nil {
 		e.Value.(*resultCacheEntry).answer = a
+		m.entries[k] = resultSlot{e, a.sources}
 		m.order.MoveToFront(e)
 		return
 	}
-	m.entries[k] = m.order.PushFront(&resultCacheEntry{k, a})
+	m.entries[k] = resultSlot{m.order.PushFront(&resultCacheEntry{k, a}), a.sources}
 	if m.order.Len() > m.limit {
 		last := m.order.Back()
 		delete(m.entries, m.order.Remove(last).(*resultCacheEntry).key)
@@ -126,8 +135,8 @@ func (m *resultCache) drop(isObsolete func(abi.Phase, string, []snapshot.Ref) bo
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for k, e := range m.entries {
-		if isObsolete(k.phase, k.key, e.Value.(*resultCacheEntry).answer.sources) {
-			m.order.Remove(e)
+		if isObsolete(k.phase, k.key, e.sources) {
+			m.order.Remove(e.Element)
 			delete(m.entries, k)
 		}
 	}

@@ -123,6 +123,9 @@ func (s *Set) Run(ctx context.Context, p abi.Phase, units []Unit) []Outcome {
 
 // runUnit passes one unit through the modules in order. Each module receives the output of the one before.
 func (s *Set) runUnit(ctx context.Context, p abi.Phase, modules []*module, u *Unit) Outcome {
+	if last := s.settledOutcome(p, modules, u); last != nil {
+		return *last
+	}
 	out := Outcome{Hash: u.Hash}
 	items := sync.OnceValue(func() []abi.Item {
 		all := slices.Clone(u.Items())
@@ -130,7 +133,9 @@ func (s *Set) runUnit(ctx context.Context, p abi.Phase, modules []*module, u *Un
 		return all
 	})
 	var written *writeChain
-	for _, m := range modules {
+	var receivers []int
+	isSettled := true
+	for i, m := range modules {
 		if !m.receives(p, u) {
 			continue
 		}
@@ -141,6 +146,8 @@ func (s *Set) runUnit(ctx context.Context, p abi.Phase, modules []*module, u *Un
 			return items()
 		}
 		a, err := s.resultFor(ctx, m, p, u, out.Hash, written, current)
+		receivers = append(receivers, i)
+		isSettled = isSettled && err == nil && a.isFinal()
 		if err != nil {
 			a = m.applyFailurePolicy(p, u, err, &out, s.dryRun)
 			if out.Blocked {
@@ -161,6 +168,9 @@ func (s *Set) runUnit(ctx context.Context, p abi.Phase, modules []*module, u *Un
 		}
 	}
 	out.Writes = written.cachedList()
+	if isSettled {
+		s.settle(p, modules, receivers, u, out)
+	}
 	return out
 }
 
@@ -176,7 +186,7 @@ func (s *Set) resultFor(ctx context.Context, m *module, p abi.Phase, u *Unit, in
 	isReusable := a != nil && !a.stale && a.origins == origins && !a.division.expired(s.host.config.Now())
 	if isReusable && a.in == in && m.sameAnswers(u, a.lookups) {
 		if !s.dryRun {
-			m.stats.update(func(c *Counts) { c.Remembered++ })
+			m.countCacheHit()
 		}
 		return s.reuse(m, k, a, earlier)
 	}

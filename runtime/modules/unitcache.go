@@ -117,7 +117,13 @@ type phase[T comparable] struct {
 // run updates the output of each unit, and applies the fallback for a blocked unit.
 func (p phase[T]) run(r *run, program *ir.Program, units []cachedUnit[T]) (found []snapshot.Diagnostic) {
 	for i := range units {
-		units[i].unit.Sources = func() []snapshot.Ref { return sourcesOf(r.inputs.snapshot, units[i].cache.origins) }
+		var sources []snapshot.Ref // The results of all modules share it. Those of one unit run one after the other.
+		units[i].unit.Sources = func() []snapshot.Ref {
+			if sources == nil {
+				sources = sourcesOf(r.inputs.snapshot, units[i].cache.origins)
+			}
+			return sources
+		}
 	}
 	for i, o := range r.runUnits(p.name, plainUnits(units)) {
 		key, m := units[i].unit.Key, units[i].cache
