@@ -16,7 +16,6 @@ import (
 	"github.com/fsnotify/fsnotify"
 
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/manifest"
 )
 
 // Options configure a Source. A zero field selects the default.
@@ -45,8 +44,9 @@ type Source struct {
 	roots   []string
 	options Options
 
-	mu    sync.Mutex // guards state, which Resolve reads; only the goroutine of Run uses the fields after it
-	state *fileSet
+	mu        sync.Mutex // guards positions and state, which Resolve uses; only the goroutine of Run uses the fields after them
+	positions positionCache
+	state     *fileSet
 	// seen has the stamp of each file from when it was last read.
 	seen map[string]fileStamp
 	// listing is the result of the last scan.
@@ -375,7 +375,8 @@ func (s *Source) Resolve(ds []snapshot.Diagnostic) {
 		o := s.state.last.Get(d.Object.GroupKind(), d.Object.Namespace, d.Object.Name)
 		inObjectsFile := o != nil && d.Position.File == o.Source.Position.File
 		if source, known := s.state.source(d.Object); known && inObjectsFile {
-			manifest.Resolve(source, d)
+			s.positions.resolve(source, d)
 		}
 	}
+	s.positions.sweep()
 }
