@@ -21,10 +21,10 @@ func (e *extensionState) changedPart(written, original *ir.Resource) *ir.Resourc
 	if last.written == written && last.original == original {
 		return last.changed
 	}
-	if !envoy.SameHosts(written, original) {
+	changed := envoy.PatchedHead(written, original)
+	if changed == nil {
 		return written
 	}
-	changed := envoy.WithoutHosts(written)
 	if last.changed != nil && last.changed.Version == changed.Version && slices.Equal(last.changed.Origins, changed.Origins) {
 		changed = last.changed
 	}

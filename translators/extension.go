@@ -320,24 +320,22 @@ func (c *Compiler) rewrite(x Extension, s *snapshot.Snapshot, out *envoy.Output)
 		final[url] = slices.Clone(rs)
 	}
 	diagnostics = append(diagnostics, c.restoreReferenced(x, out.Resources, final)...)
+	hasFallbacks := false
 	for _, url := range writableTypes {
 		if slices.Equal(final[url], out.Resources[url]) {
 			continue // so that a patch of one type costs nothing for each resource of the others
 		}
-		own := map[*ir.Resource]bool{}
-		for _, r := range out.Resources[url] {
-			own[r] = true
-		}
-		states := map[*ir.Resource]*rewrittenResource{}
+		isFullyClosed := map[*ir.Resource]bool{}
+		unsubmitted := map[*ir.Resource]*rewrittenResource{}
 		// An aggregate cluster refers to other clusters, so one rejection can cause more within the same type.
 		for again := true; again; {
 			again = false
 			around := envoy.Around(final, e.needsOf)
 			for i, r := range final[url] {
-				if own[r] {
+				original := ir.Find(out.Resources[url], r.Name)
+				if r == original || isFullyClosed[r] {
 					continue
 				}
-				original := ir.Find(out.Resources[url], r.Name)
 				changed := e.changedPart(r, original)
 				w := e.rewritten[changed]
 				if w == nil {
@@ -345,7 +343,9 @@ func (c *Compiler) rewrite(x Extension, s *snapshot.Snapshot, out *envoy.Output)
 					e.rewritten[changed] = w
 				}
 				w.used = true
-				states[r] = w
+				if !w.submitted {
+					unsubmitted[r] = w
+				}
 				text := c.rejection(changed, w.units, around)
 				if text == "" {
 					continue
@@ -357,7 +357,7 @@ func (c *Compiler) rewrite(x Extension, s *snapshot.Snapshot, out *envoy.Output)
 						w.fallback = closed
 					}
 					fallback = w.fallback
-					own[fallback] = parts == nil // a partly closed resource still needs validation
+					isFullyClosed[fallback] = parts == nil // a partly closed resource still needs validation
 					diagnostics = append(diagnostics, g.Closed(r, parts, text)...)
 				} else {
 					diagnostics = append(diagnostics, x.Refused(r, text)...)
@@ -367,18 +367,21 @@ func (c *Compiler) rewrite(x Extension, s *snapshot.Snapshot, out *envoy.Output)
 				} else if final[url] = slices.Delete(final[url], i, i+1); len(final[url]) == 0 {
 					delete(final, url)
 				}
+				hasFallbacks = true
 				again = true
 				break
 			}
 		}
 		for _, r := range final[url] {
-			if w := states[r]; w != nil && !w.submitted {
+			if w := unsubmitted[r]; w != nil && !w.submitted {
 				w.submitted = true
 				out.Changed = append(out.Changed, w.units...)
 			}
 		}
 	}
-	diagnostics = append(diagnostics, c.restoreReferenced(x, out.Resources, final)...) // a fallback may refer to a removed resource
+	if hasFallbacks { // A fallback may refer to a removed resource.
+		diagnostics = append(diagnostics, c.restoreReferenced(x, out.Resources, final)...)
+	}
 	e.sweep()
 	out.Resources = final
 	return diagnostics

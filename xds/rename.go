@@ -122,7 +122,8 @@ func renamedRoutes(r *ir.Resource, suffix string) *ir.Resource {
 	out := *r
 	out.Name += suffix
 	// The last value of a field counts.
-	out.Value = protowire.AppendString(protowire.AppendTag(slices.Clip(r.Value), fieldName, protowire.BytesType), out.Name)
+	name := protowire.AppendString(protowire.AppendTag(nil, fieldName, protowire.BytesType), out.Name)
+	out.Value = bytes.Join([][]byte{r.Value, name}, nil) // Unlike append, it neither reserves nor clears memory.
 	return &out
 }
 

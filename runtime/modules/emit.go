@@ -25,13 +25,24 @@ var resourceTypes = []string{ir.TypeCluster, ir.TypeEndpoint, ir.TypeListener, i
 // resourceCache caches the units of phase xds between compiles.
 type resourceCache struct {
 	caches unitCaches[*ir.Resource]
-	// joined is the last result of join.
-	joined ir.ResourceSet
+	// joined is the last result of join. joinedFrom is empty if that call reported a conflict.
+	joined     ir.ResourceSet
+	joinedFrom joinInput
 	// configs is nil unless the units have only the heads of route configurations.
 	configs map[string]*splitConfig
 	// buckets are the members of the units for clusters.
 	clusters []*ir.Resource
 	buckets  []clusterBucket
+}
+
+// joinInput has the resources that the modules received, and their results by unit.
+type joinInput struct {
+	set     ir.ResourceSet
+	results [][]*ir.Resource
+}
+
+func (in joinInput) equal(other joinInput) bool {
+	return maps.EqualFunc(in.set, other.set, slices.Equal) && slices.EqualFunc(in.results, other.results, slices.Equal)
 }
 
 type clusterBucket struct {
@@ -115,7 +126,8 @@ func (r *run) Emit(_ *snapshot.Snapshot, set ir.ResourceSet) (ir.ResourceSet, []
 	touched := map[string]bool{}
 	for _, u := range units {
 		if m := u.cache; !slices.Equal(m.result, m.members) {
-			for _, x := range slices.Concat(m.result, m.members) {
+			touched[m.members[0].Type] = true
+			for _, x := range m.result {
 				touched[x.Type] = true
 			}
 		}
@@ -193,6 +205,14 @@ func invalidResource(i abi.Item, err error, original *ir.Resource) []snapshot.Di
 
 // join returns a copy of the set with the units' results.
 func (n *resourceCache) join(set ir.ResourceSet, units []cachedUnit[*ir.Resource], touched map[string]bool, found *[]snapshot.Diagnostic) ir.ResourceSet {
+	from := joinInput{set: maps.Clone(set)}
+	for _, u := range units {
+		from.results = append(from.results, u.cache.result)
+	}
+	if from.equal(n.joinedFrom) {
+		return n.joined
+	}
+	n.joinedFrom = from
 	out := maps.Clone(set)
 	// The back end's own resources take precedence over added ones of the same name.
 	var own, added []*ir.Resource
@@ -219,6 +239,7 @@ func (n *resourceCache) join(set ir.ResourceSet, units []cachedUnit[*ir.Resource
 		if other := taken[id]; other == nil {
 			taken[id], lists[x.Type] = x, append(lists[x.Type], x)
 		} else if other.Version != x.Version { // several units may add the same resource
+			n.joinedFrom = joinInput{}
 			*found = append(*found, snapshot.Diagnostic{Severity: snapshot.Error, Code: codeInvalid,
 				Message: fmt.Sprintf("a Wasm module generates %s %s, but an existing one with that name takes precedence", resourceKind(x.Type), x.Name)})
 		}

@@ -45,8 +45,10 @@ func WithoutHosts(config *ir.Resource) *ir.Resource { return wasmoutput.WithoutH
 // fail closed, as after Parse.
 func WithHostsOf(head, config *ir.Resource) *ir.Resource { return wasmoutput.WithHostsOf(head, config) }
 
-// SameHosts reports whether two route configurations have the same virtual hosts.
-func SameHosts(a, b *ir.Resource) bool { return wasmoutput.SameHosts(a, b) }
+// PatchedHead returns the head of written if its virtual hosts are those of original, and otherwise nil.
+func PatchedHead(written, original *ir.Resource) *ir.Resource {
+	return wasmoutput.PatchedHead(written, original)
+}
 
 // Closed returns the replacement for a resource that must not be served, or nil if the resource must be omitted.
 func Closed(r *ir.Resource) *ir.Resource { return wasmoutput.Closed(r) }
@@ -116,6 +118,9 @@ func (e *Emitter) restoreTableSlots(config *ir.Resource) *ir.Resource {
 	if state == nil {
 		slots := e.slotsForCopy(config)
 		return guards.WithTableSlots(config, older, func(id guards.SlotID) *guards.Slot { return slots[id] })
+	}
+	if state.slots == (guards.SlotSet{}) {
+		return config // without searching all routes for slots
 	}
 	if state.rewritten != config {
 		state.rewritten = config

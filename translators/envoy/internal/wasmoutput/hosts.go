@@ -54,14 +54,38 @@ func WithHostsOf(head, config *ir.Resource) *ir.Resource {
 	if len(own) > 0 {
 		return head
 	}
-	_, hosts, _ := cutHosts(config)
+	_, hosts, settings := cutHosts(config)
+	joined := withFields(config, before, hosts, after)
+	// The back end's head has a setting for each slot that its routes enable, so the virtual hosts need no search.
+	if !slices.ContainsFunc(slices.Concat(settings, after), mentionsSlot) {
+		return joined
+	}
 	// As in Parse, because a slot that a route enables admits every request if the head lacks its setting.
-	return guards.WithClosedTableSlots(withFields(config, before, hosts, after))
+	return guards.WithClosedTableSlots(joined)
 }
 
-// SameHosts reports whether two route configurations have the same virtual hosts.
-func SameHosts(a, b *ir.Resource) bool {
-	_, ofA, _ := cutHosts(a)
-	_, ofB, _ := cutHosts(b)
-	return slices.EqualFunc(ofA, ofB, bytes.Equal)
+func mentionsSlot(field []byte) bool { return bytes.Contains(field, []byte(guards.SlotPrefix)) }
+
+// PatchedHead returns the head of written if its virtual hosts are those of original, and otherwise nil.
+func PatchedHead(written, original *ir.Resource) *ir.Resource {
+	_, hosts, _ := cutHosts(original)
+	start := 0
+	for f := range protofield.All(written.Value) {
+		if f.Number >= wire.FieldVirtualHosts {
+			break
+		}
+		start += len(f.Raw)
+	}
+	// Comparing the bytes is much quicker than visiting each virtual host again.
+	rest := written.Value[start:]
+	for _, run := range hosts {
+		if !bytes.HasPrefix(rest, run) {
+			return nil
+		}
+		rest = rest[len(run):]
+	}
+	if protofield.First(rest, wire.FieldVirtualHosts) != nil {
+		return nil
+	}
+	return withFields(written, [][]byte{written.Value[:start], rest})
 }
