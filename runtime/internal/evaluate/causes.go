@@ -21,6 +21,9 @@ func (c *comparison) causes(w *access.Widening) []*rejection {
 	if found := c.routingCauses(w); len(found) > 0 {
 		return found
 	}
+	if found := c.splitCauses(w); len(found) > 0 {
+		return found
+	}
 	if found := c.addedHostCauses(w); len(found) > 0 {
 		return found
 	}
@@ -67,6 +70,15 @@ func (c *comparison) routingCauses(w *access.Widening) []*rejection {
 		}
 	}
 	return meant
+}
+
+// splitCauses explains a canary that lacks the guards that it should inherit. If the main Mapping for /admin has no route, its
+// RoutePolicy covers nothing, and the canary takes all requests.
+func (c *comparison) splitCauses(w *access.Widening) []*rejection {
+	if w.Baseline == nil {
+		return nil
+	}
+	return filter(c.rejectedAmong(w, w.Baseline.Split), func(x *rejection) bool { return !c.contributes(x.ref) })
 }
 
 // addedHostCauses explains the requests for an Ingress' alias that only the intended configuration skips, as it does if a broken
