@@ -46,6 +46,9 @@ spec:
       mutate contains {"op": "set", "path": "/ignoreHealthOnHostRemoval", "value": true}
 `
 
+// listenerPatch makes each line of a listener undecided.
+var listenerPatch = strings.NewReplacer("cluster.v3.Cluster", "listener.v3.Listener", "ignoreHealthOnHostRemoval", "continueOnListenerFiltersTimeout").Replace(clusterPatch)
+
 // nginxLine returns a line of a request that has reached the Service web.
 func nginxLine(scheme, target string) string {
 	return fmt.Sprintf(`198.51.100.9 - anna [02/Jan/2026:15:04:05 +0000] "GET %s HTTP/1.1" 200 9 "-" "curl" 40 0.1 [shop-web-80] [] 10.0.0.9:80 9 0.1 200 id %s://shop.test`+"\n",
@@ -134,6 +137,8 @@ func TestReplayReports(t *testing.T) {
 			args: adopt + "--base HEAD --allow-unchecked Ingress/shop/c --allow-unchecked RoutePolicy/shop/office", exit: 1, want: []string{"1 admitted"},
 			log: strings.NewReplacer(" 200 9", " 403 9", "10.0.0.9:80", "-").Replace(onHost("a"))},
 		"deleted route with a patched cluster": {script: "printf '%s' '" + clusterPatch + "' > m/patch.yaml" + commit + "rm m/route.yaml",
+			args: "--base HEAD --namespace chancery", log: cart, exit: 1, want: []string{"1 fails"}},
+		"deleted route with a patched listener": {script: "printf '%s' '" + listenerPatch + "' > m/patch.yaml" + commit + "rm m/route.yaml",
 			args: "--base HEAD --namespace chancery", log: cart, exit: 1, want: []string{"1 fails"}},
 		"new route of another class": {script: shared + commit + "sed 's/nginx/other/; s/name: a,/name: c,/' m/a.yaml > m/c.yaml", args: adopt + "--base HEAD",
 			log: onHost("a") + onHost("b"), want: []string{"1 same, 1 undecided"}},

@@ -130,6 +130,9 @@ func (r *Replay) compare(l *accesslog.Line) difference {
 		return r.compareWithLog(l)
 	}
 	d := r.compareWithBase(l)
+	if d.unknown != nil {
+		d = cmp.Or(r.changeBehindListenerPatch(l), d)
+	}
 	if d.unknown == nil || !l.IsNginx || isAcceptedMove(d.unknown.gap) {
 		return d
 	}
@@ -142,6 +145,22 @@ func (r *Replay) compare(l *accesslog.Line) difference {
 		r.seen.skipsBase = true
 	}
 	return moved
+}
+
+// changeBehindListenerPatch returns the change that the edit makes to a line without the patches of listeners, or the zero value. A
+// patch leaves the line undecided, but must not hide that its route is deleted.
+func (r *Replay) changeBehindListenerPatch(l *accesslog.Line) difference {
+	if r.now.unpatched == nil && r.base.unpatched == nil {
+		return difference{}
+	}
+	plain := *r
+	plain.now = cmp.Or(r.now.unpatched, r.now)
+	plain.base = cmp.Or(r.base.unpatched, r.base)
+	d := plain.compareWithBase(l)
+	if d.effect == "" {
+		return difference{}
+	}
+	return d
 }
 
 // compareWithLog finds no change if any candidate has the logged outcome.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/accesslog"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/xdswrites"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
@@ -34,6 +35,8 @@ type Side struct {
 	newPaths map[string]bool
 	// examples caches the values that meet the conditions of a route.
 	examples map[*ir.Match]conditionValues
+	// unpatched ignores the modules' writes to listeners. It is nil if there are none.
+	unpatched *Side
 }
 
 // NewSide prepares a result for a replay. missingSecrets are the Secrets that its objects name, and that may be kept elsewhere.
@@ -64,7 +67,20 @@ func NewSide(r *translators.Result, gaps []input.Gap, missingSecrets []snapshot.
 	if s.connections.omitsEnvoyHeaders {
 		s.findNewPaths()
 	}
+	s.unpatched = s.withoutListenerPatches()
 	return s
+}
+
+func (s *Side) withoutListenerPatches() *Side {
+	patchesListener := func(w translators.Written) bool { return xdswrites.ResourceType(w) == ir.TypeListener }
+	if !slices.ContainsFunc(s.opaqueWrites, patchesListener) {
+		return nil
+	}
+	predictor := *s.Predictor
+	predictor.opaqueWrites = slices.DeleteFunc(slices.Clone(s.opaqueWrites), patchesListener)
+	plain := *s
+	plain.Predictor = &predictor
+	return &plain
 }
 
 func (s *Side) addError(d *snapshot.Diagnostic) {
