@@ -42,6 +42,8 @@ func wrapUnlinked(message map[string]any, d protoreflect.MessageDescriptor) (wra
 	if d.FullName().Parent() == "google.protobuf" {
 		return false
 	}
+	// Envoy skips an optional extension that it does not know, so nothing would report a guard with a misspelled type.
+	isOptional := message["isOptional"] == true || message["is_optional"] == true
 	for name, value := range message {
 		field := d.Fields().ByJSONName(name)
 		if field == nil {
@@ -50,10 +52,11 @@ func wrapUnlinked(message map[string]any, d protoreflect.MessageDescriptor) (wra
 		if field == nil {
 			continue // protojson reports it
 		}
+		mayWrap := !isOptional && slices.Contains(extensionFields, field.Name())
 		elementType, elements := messagesOf(field, value)
 		for _, element := range elements {
 			if object, ok := element.(map[string]any); ok && elementType != nil {
-				wrapped = wrapElement(object, elementType, field.Name()) || wrapped
+				wrapped = wrapElement(object, elementType, mayWrap) || wrapped
 			}
 		}
 	}
@@ -71,8 +74,8 @@ func messagesOf(field protoreflect.FieldDescriptor, value any) (protoreflect.Mes
 	return field.Message(), []any{value}
 }
 
-// wrapElement is wrapUnlinked for a message in the named field, which may be an Any.
-func wrapElement(object map[string]any, d protoreflect.MessageDescriptor, field protoreflect.Name) bool {
+// wrapElement is wrapUnlinked for a message that may be an Any. mayWrap is set if a TypedStruct can replace it.
+func wrapElement(object map[string]any, d protoreflect.MessageDescriptor, mayWrap bool) bool {
 	url, hasType := object["@type"].(string)
 	if d.FullName() != "google.protobuf.Any" || !hasType {
 		return wrapUnlinked(object, d)
@@ -80,7 +83,7 @@ func wrapElement(object map[string]any, d protoreflect.MessageDescriptor, field 
 	if linked, err := protoregistry.GlobalTypes.FindMessageByURL(url); err == nil {
 		return wrapUnlinked(object, linked.Descriptor())
 	}
-	if !slices.Contains(extensionFields, field) {
+	if !mayWrap {
 		return false
 	}
 	// Envoy resolves the types within the value itself.

@@ -31,6 +31,11 @@ func TestParseAcceptsExtensionsThatAreNotLinked(t *testing.T) {
 			`{"name":"r","typedPerFilterConfig":{"f":{"@type":"type.googleapis.com/envoy.config.route.v3.FilterConfig","config":CONFIG}}}`, ""},
 		{"Structs stay as they are", ir.TypeCluster,
 			`{"name":"c","filters":[` + filter + `,{"name":"g","typedConfig":` + wrapped + `}],"metadata":{"filterMetadata":{"m":{"typedConfig":` + unlinked + `}}}}`, ""},
+		{"filter that Envoy may skip", ir.TypeListener,
+			manager(`"httpFilters":[{"name":"f","isOptional":true,"typedConfig":CONFIG},` + router + `]`), "example.v3.Filter"},
+		{"setting that Envoy may skip", ir.TypeRouteConfig,
+			`{"name":"r","typedPerFilterConfig":{"f":{"@type":"type.googleapis.com/envoy.config.route.v3.FilterConfig","is_optional":true,"config":CONFIG}}}`,
+			"example.v3.Filter"},
 		{"typed metadata", ir.TypeCluster, `{"name":"c","metadata":{"typedFilterMetadata":{"m":CONFIG}}}`, "example.v3.Filter"},
 		{"unknown field in addition", ir.TypeCluster, `{"name":"c","filters":[` + filter + `],"zilters":[]}`, `unknown field "zilters"`},
 	} {
