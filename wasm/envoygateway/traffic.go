@@ -31,8 +31,7 @@ func (t *translation) traffic() []object {
 		"errorPages":       t.errorPages(s.At("responseOverride")),
 		"upgrades":         t.upgrades(s.At("httpUpgrade")),
 	})
-	// With LimitOnly, Envoy Gateway admits a larger body unless a filter buffers it.
-	t.dropUnless(s.At("requestBuffer", "mode"), `"BufferAndLimit"`)
+	t.reportBufferMode(s.At("requestBuffer", "mode"))
 	if !t.merges {
 		t.resetInherited(spec)
 	}
@@ -219,6 +218,15 @@ func (t *translation) requestBuffer(limit *sdk.Field) object {
 		out["buffer"] = true
 	}
 	return out
+}
+
+func (t *translation) reportBufferMode(mode *sdk.Field) {
+	if mode.Text() != "LimitOnly" {
+		t.dropUnless(mode, `"BufferAndLimit"`)
+		return
+	}
+	t.warn(mode, "a body above the limit gets 413, although Envoy Gateway admits it unless a filter buffers it",
+		"to admit larger bodies, raise the limit or remove requestBuffer")
 }
 
 var sizeUnits = map[string]float64{"": 1, "k": 1e3, "M": 1e6, "G": 1e9, "Ki": 1 << 10, "Mi": 1 << 20, "Gi": 1 << 30}
