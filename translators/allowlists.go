@@ -2,6 +2,9 @@ package translators
 
 import (
 	"slices"
+	"strings"
+
+	"github.com/agnivade/levenshtein"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
@@ -10,18 +13,37 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// warnAboutIgnoredLists adds a warning to the fragments of an object that names address lists, but is not a RoutePolicy.
+// warnAboutIgnoredLists adds a warning to the fragments of an object that seems to name address lists, but restricts no client.
+// The front end of RoutePolicies reports their own lists.
 func warnAboutIgnoredLists(o *snapshot.Object, f *ir.Fragments) *ir.Fragments {
-	if f == nil || o.Withheld || o.GroupKind() == v1alpha1.KindRoutePolicy {
+	if f == nil || o.Withheld {
 		return f
 	}
 	field, _ := api.AllowListsOf(o)
+	message := "the annotation works only on a RoutePolicy, so it restricts no client"
+	if field == "" {
+		field = similarAnnotation(o)
+		message = "the annotation restricts no client, because its key must be " + v1alpha1.AnnotationAllowLists
+	} else if o.GroupKind() == v1alpha1.KindRoutePolicy {
+		return f
+	}
 	if field == "" {
 		return f
 	}
-	const message = "the annotation works only on a RoutePolicy, so it restricts no client"
 	warning := o.About(snapshot.Warning, targets.CodeListsIgnored, field, message, targets.CodeListsIgnored.Cure)
 	out := *f
 	out.Diagnostics = append(slices.Clip(f.Diagnostics), warning)
 	return &out
+}
+
+// similarAnnotation returns the field of a key such as chancery.dev/allow-ips, or "". It is too different to close routes.
+func similarAnnotation(o *snapshot.Object) (field string) {
+	const maxEdits = 3
+	for key := range o.Annotations {
+		// The prefix keeps the comparison away from the many annotations of other programs.
+		if strings.HasPrefix(key, "ch") && levenshtein.ComputeDistance(key, v1alpha1.AnnotationAllowLists) <= maxEdits {
+			field = max(field, "metadata.annotations."+key)
+		}
+	}
+	return field
 }
