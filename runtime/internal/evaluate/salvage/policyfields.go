@@ -96,6 +96,8 @@ func innerNames(t reflect.Type) (names []string) {
 func misplacedFields(setting string, value any) []string {
 	t := specMembers()[setting]
 	essential := slices.Concat(specNames().onlyGuards, strictSettings, targetFields)
+	// Without redirect, a route still only redirects. Other gateways have that name in their error pages.
+	essential = slices.DeleteFunc(essential, func(name string) bool { return name == "redirect" })
 	isHarmless := func(name string) bool {
 		if slices.Contains(essential, name) {
 			return false
