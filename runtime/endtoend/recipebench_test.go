@@ -155,9 +155,9 @@ func BenchmarkRegoMemory(b *testing.B) {
 // BenchmarkRegoEdit measures the CPU time of a new path among 2,000 routes: without Translators, with ten and with all
 // recipes that do not write the routes of a route configuration, and with the others.
 func BenchmarkRegoEdit(b *testing.B) {
-	editMillis := func(edits int, translators ...string) float64 {
+	editMillis := func(count int, translators ...string) float64 {
 		g := startMeasured(b, 2000, translators...)
-		return g.meanMillis(edits, func(version int) {
+		return g.meanMillis(count, func(version int) {
 			g.write("edited.yaml", editedRoute(version))
 			testenv.Eventually(b, "Envoy serves the new path", func() bool {
 				a, err := sendRequest(b, "GET", fmt.Sprintf("http://127.0.0.1:%d/edit-%d", g.port, version), "edit.test", nil)
@@ -166,11 +166,12 @@ func BenchmarkRegoEdit(b *testing.B) {
 		})
 	}
 	others := recipeManifests(b, func(r recipe) bool { return !r.writesRoutes() })
+	const edits = 200 // A garbage collection costs as much as several edits, so a few dozen would depend on their number.
 	var plain, ten, all, onRoutes float64
 	for b.Loop() {
-		plain += editMillis(30)
-		ten += editMillis(30, others[:10]...)
-		all += editMillis(30, others...)
+		plain += editMillis(edits)
+		ten += editMillis(edits, others[:10]...)
+		all += editMillis(edits, others...)
 		onRoutes += editMillis(5, recipeManifests(b, recipe.writesRoutes)...)
 	}
 	b.ReportMetric(plain/float64(b.N), "plain-cpu-ms")
