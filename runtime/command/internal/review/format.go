@@ -218,7 +218,7 @@ func (r *Report) changedSettings() []item {
 	return itemsOf(plan.Paragraphs(r.Settings), func(p plan.Paragraph) item { return item{text: p.Text, isUrgent: p.MayReject} })
 }
 
-// changedRoutes leaves the details of a route to changedSettings.
+// changedRoutes leaves the details of a route to changedSettings. A generated route stays, because that section names only its source.
 func (r *Report) changedRoutes() (items []item) {
 	hasSettings := map[snapshot.Ref]bool{}
 	for _, change := range r.Settings {
@@ -227,7 +227,7 @@ func (r *Report) changedRoutes() (items []item) {
 		}
 	}
 	for _, c := range r.Routes {
-		if c.Change == compare.Changed && hasSettings[cmp.Or(c.Source, c.Object)] {
+		if c.Change == compare.Changed && hasSettings[c.Object] {
 			if c.DeletedClass.Name == "" {
 				continue
 			}
