@@ -22,7 +22,12 @@ func TestEveryRoutePolicyFieldFailsByItsClass(t *testing.T) {
 		}
 		name, want := f.Name(), f.Class != v1alpha1.ClassTrafficSetting
 		typo := name[:1] + name
-		for _, fields := range []string{name + ": {surprise: 1}", "retry: {" + name + ": {}}", "retry: {" + typo + ": {}}"} {
+		wantIfMisplaced := want && name != "redirect" // 0.12.0 serves such routes, and without redirect they open nothing.
+		for fields, want := range map[string]bool{
+			name + ": {surprise: 1}":    want,
+			"retry: {" + name + ": {}}": wantIfMisplaced,
+			"retry: {" + typo + ": {}}": wantIfMisplaced,
+		} {
 			if got := closesTargets(t, fields); got != want {
 				t.Errorf("%s closes the targets: %t", fields, got)
 			}
