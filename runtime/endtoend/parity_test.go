@@ -41,13 +41,10 @@ var parityObjects = join(homePage,
 // restrictsOtherObjects matches the golden cases that could also reject or change parityObjects.
 var restrictsOtherObjects = regexp.MustCompile(`kind: (Policy|Tenant|Translator)\b`)
 
-// runsParityCase selects the golden cases for one Envoy version. Each takes seconds, so only `make soak` runs them all.
-func runsParityCase(index int, version string) bool {
-	stride := testenv.Effort(48, 48, 1)
-	if version == "oldest" {
-		index += stride / 2
-	}
-	return index%stride == 0
+// usualParityCases has the golden cases for each Envoy version. They are named, so that a new case does not replace them.
+var usualParityCases = map[string][]string{
+	"newest": {"gateway-mistakes", "routepolicy-access-log-not-allowed", "two-claims"},
+	"oldest": {"fallback-no-rate-limit-server", "ingress-tls", "routepolicy-optional-guards"},
 }
 
 type diagnostic struct {
@@ -163,10 +160,8 @@ func TestEntryPointsAgree(t *testing.T) {
 		envoy = writeTo(t, t.TempDir(), "envoy", "#!/bin/sh\ncase \"$*\" in *--log-format-escaped*) exec sleep 3600;; esac\nexec '"+envoy+"' \"$@\"\n")
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
-			for i, name := range names {
-				if name != "corpus" && !runsParityCase(i, version) {
-					continue
-				}
+			usual := append([]string{"corpus"}, usualParityCases[version]...)
+			for _, name := range testenv.Effort(usual, usual, names) { // Each takes seconds, so only `make soak` runs them all.
 				t.Run(name, func(t *testing.T) {
 					ports := porttest.Free(t, 4)
 					p := &parity{t: t, dir: t.TempDir(), health: fmt.Sprint("127.0.0.1:", ports[0]), webhook: fmt.Sprint("127.0.0.1:", ports[3])}
