@@ -2,9 +2,6 @@ package translators
 
 import (
 	"slices"
-	"strings"
-
-	"github.com/agnivade/levenshtein"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
@@ -36,12 +33,10 @@ func warnAboutIgnoredLists(o *snapshot.Object, f *ir.Fragments) *ir.Fragments {
 	return &out
 }
 
-// similarAnnotation returns the field of a key such as chancery.dev/allow-ips, or "". It is too different to close routes.
+// similarAnnotation returns the field of a key such as chancery.dev/allow-ips, or "".
 func similarAnnotation(o *snapshot.Object) (field string) {
-	const maxEdits = 3
 	for key := range o.Annotations {
-		// The prefix keeps the comparison away from the many annotations of other programs.
-		if strings.HasPrefix(key, "ch") && levenshtein.ComputeDistance(key, v1alpha1.AnnotationAllowLists) <= maxEdits {
+		if api.ResemblesAllowLists(key) {
 			field = max(field, "metadata.annotations."+key)
 		}
 	}

@@ -29,6 +29,13 @@ func MeansAllowLists(key string) bool {
 	return misspellsLists(name, "allowlists") || misspellsLists(name, "addresslists")
 }
 
+// ResemblesAllowLists reports whether a key in Chancery's domain is near v1alpha1.AnnotationAllowLists, as chancery.dev/allow-ips is.
+// Unlike MeansAllowLists, that is enough only for a warning.
+func ResemblesAllowLists(key string) bool {
+	_, _, isOwn := splitOwnKey(key)
+	return isOwn && levenshtein.ComputeDistance(key, v1alpha1.AnnotationAllowLists) <= maxListsEdits
+}
+
 const maxListsEdits = 3
 
 // misspellsLists reports whether name is want with a typing error. The number of edits alone does not decide that, because two
