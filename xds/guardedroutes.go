@@ -78,6 +78,13 @@ type guardedRoutes struct {
 	suffix string
 }
 
+// resource returns the route configuration under that name. Its encoding keeps the given name until responseBodies.
+func (g guardedRoutes) resource() *ir.Resource {
+	out := *g.given
+	out.Name += g.suffix
+	return &out
+}
+
 // nameRoutesAfterGuards derives set and allRoutes from given. Resources that previous has too keep their pointers.
 func (p *publishedSet) nameRoutesAfterGuards(previous *publishedSet) {
 	p.set, p.allRoutes = p.given, p.given[ir.TypeRouteConfig]
@@ -105,7 +112,7 @@ func (p *publishedSet) nameRoutesAfterGuards(previous *publishedSet) {
 			key := guardedRoutes{given, suffix}
 			renamed := previous.routes[key]
 			if renamed == nil {
-				renamed = renamedRoutes(given, suffix)
+				renamed = key.resource()
 			}
 			p.routes[key] = renamed
 			guarded = append(guarded, renamed)

@@ -7,6 +7,7 @@ import (
 
 	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	hcm "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 	"google.golang.org/protobuf/proto"
@@ -119,6 +120,32 @@ func TestRouteEditUnderAChainGuardSendsNoListener(t *testing.T) {
 	sent := c.sends(ir.TypeRouteConfig)[0].resources
 	if len(sent) != 1 || !strings.HasPrefix(sent[0].Name, "routes"+ir.GuardsMark) {
 		t.Errorf("the routes %v are sent", namesOf(sent))
+	}
+}
+
+// Envoy rejects a route configuration whose own name differs from the one that it asked for.
+func TestGuardedRoutesAreSentWithTheirNames(t *testing.T) {
+	given := pack(t, "routes", &routev3.RouteConfiguration{Name: "routes", VirtualHosts: []*routev3.VirtualHost{{Name: "shop"}}})
+	set := siteWith(t, "", chainWith(t), chainWith(t, &hcm.HttpFilter{Name: ir.FilterRBAC}), chainWith(t, &hcm.HttpFilter{Name: ir.FilterExtAuthz}))
+	set[ir.TypeRouteConfig] = []*ir.Resource{given}
+	s := newServer(Options{})
+	s.Publish(set)
+	published := s.newest().set[ir.TypeRouteConfig]
+	if len(published) != 3 {
+		t.Fatalf("the published routes are %v", namesOf(published))
+	}
+	for range 2 { // The second response reuses the buffers.
+		bodies, release := responseBodies(published)
+		for i, r := range published {
+			var sent routev3.RouteConfiguration
+			if err := bodies[i].UnmarshalTo(&sent); err != nil || sent.Name != r.Name || len(sent.VirtualHosts) != 1 {
+				t.Errorf("%s is sent as %v: %v", r.Name, &sent, err)
+			}
+			if &r.Value[0] != &given.Value[0] {
+				t.Errorf("%s has its own copy of the routes", r.Name)
+			}
+		}
+		release()
 	}
 }
 

@@ -121,9 +121,7 @@ func (w *renamingWire) send(r *reply) error {
 func renamedRoutes(r *ir.Resource, suffix string) *ir.Resource {
 	out := *r
 	out.Name += suffix
-	// The last value of a field counts.
-	name := protowire.AppendString(protowire.AppendTag(nil, fieldName, protowire.BytesType), out.Name)
-	out.Value = bytes.Join([][]byte{r.Value, name}, nil) // Unlike append, it neither reserves nor clears memory.
+	out.Value = appendWithName(nil, &out)
 	return &out
 }
 

@@ -61,9 +61,9 @@ func (w sotwWire) recv() (*request, error) {
 
 func (w sotwWire) send(r *reply) error {
 	p := &discovery.DiscoveryResponse{TypeUrl: r.typeURL, VersionInfo: r.version, Nonce: r.nonce, Resources: make([]*anypb.Any, len(r.resources))}
-	bodies := make([]anypb.Any, len(r.resources))
-	for i, res := range r.resources {
-		bodies[i].TypeUrl, bodies[i].Value = res.Type, res.Value
+	bodies, release := responseBodies(r.resources)
+	defer release()
+	for i := range bodies {
 		p.Resources[i] = &bodies[i]
 	}
 	return w.Send(p)
@@ -92,10 +92,10 @@ func (w deltaWire) send(r *reply) error {
 		TypeUrl: r.typeURL, SystemVersionInfo: r.version, Nonce: r.nonce, RemovedResources: r.removed,
 		Resources: make([]*discovery.Resource, len(r.resources)),
 	}
-	bodies := make([]anypb.Any, len(r.resources))
+	bodies, release := responseBodies(r.resources)
+	defer release()
 	entries := make([]discovery.Resource, len(r.resources))
 	for i, res := range r.resources {
-		bodies[i].TypeUrl, bodies[i].Value = res.Type, res.Value
 		entries[i].Name, entries[i].Version, entries[i].Resource = res.Name, res.Version, &bodies[i]
 		p.Resources[i] = &entries[i]
 	}
