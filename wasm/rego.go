@@ -62,7 +62,11 @@ type regoDocument struct {
 }
 
 // regoSource holds the bytes of a Rego translator.
-type regoSource struct{ binary string }
+type regoSource struct {
+	binary string
+	// name is kept, because each compile asks for the status of all modules.
+	name string
+}
 
 // Fetch implements source.Source.
 func (s regoSource) Fetch(context.Context) (*source.Artifact, error) {
@@ -73,7 +77,7 @@ func (s regoSource) Fetch(context.Context) (*source.Artifact, error) {
 func (regoSource) Remote() bool { return false }
 
 // String includes the digest, so that an edit of the text is an edit of the spec.
-func (s regoSource) String() string { return "rego:" + DigestOf([]byte(s.binary)).Short() }
+func (s regoSource) String() string { return s.name }
 
 // IsRego reports whether the source is the text of source.rego.
 func (s *Spec) IsRego() bool {
@@ -112,7 +116,8 @@ func (d *Document) useRego(s *Spec) error {
 	if err != nil {
 		return fault.New(fault.Spec, "source.rego: %w", err)
 	}
-	s.Source = regoSource{regoMagic + string(text)}
+	binary := regoMagic + string(text)
+	s.Source = regoSource{binary: binary, name: "rego:" + DigestOf([]byte(binary)).Short()}
 	s.Grant.Phases = manifest.Phases
 	s.Grant.Reads = manifest.Reads
 	return nil
