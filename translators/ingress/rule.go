@@ -345,7 +345,7 @@ func (l *translation) port(b *networking.IngressServiceBackend) (int32, *backend
 			if p.Name == name {
 				return p.Port, nil
 			}
-			known = append(known, fmt.Sprintf("%d %s", p.Port, p.Name))
+			known = append(known, strings.TrimSpace(fmt.Sprintf("%d %s", p.Port, p.Name)))
 		}
 	}
 	return 0, &backendError{code: codePort, text: fmt.Sprintf("no port of Service %s/%s is named %q; it has %s", l.o.Namespace, b.Name, name, strings.Join(known, ", "))}
