@@ -134,6 +134,8 @@ type extensionState struct {
 	attacher  Attacher
 	stale     []snapshot.Ref                // the objects that the attacher wants translated again
 	needs     map[*ir.Resource]*cachedNeeds // the dependencies of resources
+	// accepted is set if the last compile rejected none of the extension's resources.
+	accepted *clusterInputs
 	// unguarded are the source objects whose generated RoutePolicy could not be added. closer closes their routes.
 	unguarded map[snapshot.Ref]bool
 	closer    ir.Rewriter[struct{}]
@@ -157,17 +159,17 @@ func (e *extensionState) needsOf(r *ir.Resource) *envoy.Needs {
 	return n.Needs
 }
 
-// sweep evicts the cache entries that were not used since the last sweep.
-func (e *extensionState) sweep() {
+// sweep evicts the cache entries that were not used since the last sweep, except for the resources of skippedType.
+func (e *extensionState) sweep(skippedType string) {
 	for r, w := range e.rewritten {
-		if !w.used {
+		if !w.used && r.Type != skippedType {
 			delete(e.rewritten, r)
 		}
 		w.used = false
 	}
 	maps.DeleteFunc(e.configs, func(_ string, c patchedConfig) bool { return e.rewritten[c.changed] == nil })
 	for r, n := range e.needs {
-		if !n.used {
+		if !n.used && r.Type != skippedType {
 			delete(e.needs, r)
 		}
 		n.used = false
@@ -216,7 +218,7 @@ func (c *Compiler) wasmIR(x *compilation) { x.update(x.extension.Link(x.Admitted
 
 func (c *Compiler) wasmXDS(x *compilation) {
 	emitted := x.output.Resources
-	x.report(c.rewrite(x.extension, x.Admitted, &x.output))
+	x.report(c.rewrite(x.extension, x.Admitted, x.Program, &x.output))
 	x.output.Resources = c.emitter.MergeChains(x.output.Resources)
 	c.addKeys(x, emitted) // last, so that no Wasm module receives them
 }
@@ -309,8 +311,10 @@ func (c *Compiler) extensionEdits(now map[snapshot.Ref]*ir.Fragments) []linker.C
 }
 
 // rewrite lets the extension modify the resources, replaces the rejected ones, and queues the new ones for validation.
-func (c *Compiler) rewrite(x Extension, s *snapshot.Snapshot, out *envoy.Output) []snapshot.Diagnostic {
+func (c *Compiler) rewrite(x Extension, s *snapshot.Snapshot, p *ir.Program, out *envoy.Output) []snapshot.Diagnostic {
 	e := &c.extensionState
+	lastAccepted := e.accepted
+	e.accepted = nil
 	set, diagnostics := x.Emit(s, out.Resources)
 	if sameSet(set, out.Resources) && len(e.rewritten) == 0 {
 		return diagnostics
@@ -320,10 +324,15 @@ func (c *Compiler) rewrite(x Extension, s *snapshot.Snapshot, out *envoy.Output)
 		final[url] = slices.Clone(rs)
 	}
 	diagnostics = append(diagnostics, c.restoreReferenced(x, out.Resources, final)...)
-	hasFallbacks := false
+	inputs := clusterInputsOf(final, out.Resources, p)
+	hasFallbacks, skippedType := false, ""
 	for _, url := range writableTypes {
 		if slices.Equal(final[url], out.Resources[url]) {
 			continue // so that a patch of one type costs nothing for each resource of the others
+		}
+		if url == ir.TypeCluster && !hasFallbacks && inputs.equal(lastAccepted) {
+			skippedType = url
+			continue
 		}
 		isFullyClosed := map[*ir.Resource]bool{}
 		unsubmitted := map[*ir.Resource]*rewrittenResource{}
@@ -381,8 +390,10 @@ func (c *Compiler) rewrite(x Extension, s *snapshot.Snapshot, out *envoy.Output)
 	}
 	if hasFallbacks { // A fallback may refer to a removed resource.
 		diagnostics = append(diagnostics, c.restoreReferenced(x, out.Resources, final)...)
+	} else {
+		e.accepted = inputs
 	}
-	e.sweep()
+	e.sweep(skippedType)
 	out.Resources = final
 	return diagnostics
 }
@@ -428,6 +439,9 @@ func (c *Compiler) restoreReferenced(x Extension, before, now ir.ResourceSet) (d
 
 // hasAllNames reports whether each of the wanted resources has a namesake in the list. Both are sorted by name.
 func hasAllNames(list, wanted []*ir.Resource) bool {
+	if slices.Equal(list, wanted) {
+		return true // without reading each name
+	}
 	for _, r := range wanted {
 		for len(list) > 0 && list[0].Name != r.Name {
 			list = list[1:]

@@ -104,3 +104,37 @@ func TestRemovedResourcesAreRestoredWhileReferenced(t *testing.T) {
 		t.Errorf("reported %q, want %q", a.refused, want)
 	}
 }
+
+func TestAcceptedClustersAreCheckedAgainWhenTheirInputsChange(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		change  func(*Compiler, *adder, *Result)
+		refused []string
+	}{
+		"nothing": {func(*Compiler, *adder, *Result) {}, nil},
+		"a member is removed": {
+			func(_ *Compiler, a *adder, _ *Result) { a.add = a.add[:1] },
+			[]string{`a: there is no cluster "b"`},
+		},
+		"Envoy rejects one": {
+			func(c *Compiler, _ *adder, first *Result) { c.Refuse(map[*ir.Unit]string{first.Changed[0]: "invalid"}) },
+			[]string{"a: invalid"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a := &adder{add: []*ir.Resource{written1(t, "a", "b"), written1(t, "b", "")}}
+			compiler := New(Options{Extender: a})
+			first := compiler.Compile(snapshot.Empty())
+			compiler.Compile(snapshot.Empty())
+			if rewritten := compiler.extensionState.rewritten; len(rewritten) != 2 {
+				t.Errorf("a compile without a change keeps the state of %d clusters, want 2", len(rewritten))
+			}
+			c.change(compiler, a, first)
+			r := compiler.Compile(snapshot.Empty())
+			if !slices.Equal(a.refused, c.refused) || len(r.Changed) != 0 {
+				t.Errorf("rejected %q, want %q; %d units are submitted again", a.refused, c.refused, len(r.Changed))
+			}
+		})
+	}
+}
