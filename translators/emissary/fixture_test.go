@@ -119,3 +119,54 @@ func equal(t *testing.T, what string, got any, expected string) {
 		t.Errorf("%s\n got %s\nwant %s", what, text, expected)
 	}
 }
+
+// resource writes a document. id is "namespace/name", or a name in the namespace app. spec is the inside of a flow mapping.
+func resource(kind, id, spec string) string {
+	namespace, name, qualified := strings.Cut(id, "/")
+	if !qualified {
+		namespace, name = "app", id
+	}
+	version := "getambassador.io/v3alpha1"
+	if kind == "Service" {
+		version = "v1"
+	}
+	return fmt.Sprintf("{apiVersion: %s, kind: %s, metadata: {name: %s, namespace: %s}, spec: {%s}}", version, kind, name, namespace, spec)
+}
+
+// withMetadata adds fields to the metadata of a document.
+func withMetadata(doc, fields string) string {
+	return strings.Replace(doc, "metadata: {", "metadata: {"+fields+", ", 1)
+}
+
+// object returns the object "Kind/namespace/name".
+func (w *fixture) object(t testing.TB, ref string) *snapshot.Object {
+	t.Helper()
+	for kind := range w.snapshot.AllKinds() {
+		for o := range w.snapshot.List(kind) {
+			if o.Ref.String() == ref {
+				return o
+			}
+		}
+	}
+	t.Fatalf("no object %s", ref)
+	return nil
+}
+
+func (w *fixture) view() *snapshot.View { return snapshot.NewView(w.snapshot) }
+
+// formatMessages joins the messages of the diagnostics.
+func formatMessages(f *ir.Fragments) string {
+	var messages []string
+	for _, d := range f.Diagnostics {
+		messages = append(messages, d.Message)
+	}
+	return strings.Join(messages, "; ")
+}
+
+// wantValue compares two values.
+func wantValue[T comparable](t *testing.T, what string, got, expected T) {
+	t.Helper()
+	if got != expected {
+		t.Errorf("%s\n got %v\nwant %v", what, got, expected)
+	}
+}
