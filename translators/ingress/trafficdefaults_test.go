@@ -1,0 +1,37 @@
+package ingress_test
+
+import (
+	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
+	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+func TestIngressDefaultsLikeAnHTTPRoute(t *testing.T) {
+	t.Parallel()
+	const defaults = "{apiVersion: v1, kind: ConfigMap, metadata: {name: chancery-defaults, namespace: gw}, data: {defaults.yaml: 'ingressDefaults: HTTPRoute'}}"
+	type result struct {
+		discovery   ir.Discovery
+		timeout     int64
+		byClusterIP bool
+	}
+	for _, c := range []struct {
+		name, class, annotations, other string
+		want                            result
+	}{
+		{"Chancery's class", "chancery", "", "", result{ir.DiscoveryEDS, 0, false}},
+		{"class of ingress-nginx", "nginx", "", "", result{ir.DiscoveryStrictDNS, 3000, true}},
+		{"annotation of the Wasm module", "chancery", nginx + "proxy-body-size: 1m", "", result{ir.DiscoveryStrictDNS, 3000, true}},
+		{"global timeout", "chancery", "", objecttest.Manifest("Module", "gw/ambassador", "config: {cluster_request_timeout_ms: 7}"), result{ir.DiscoveryEDS, 7, false}},
+		{"ExternalName", "chancery", "", objecttest.Manifest("Service", "web", "type: ExternalName, externalName: b.test, ports: [{port: 80}]"),
+			result{ir.DiscoveryStrictDNS, 0, false}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t, emissary.Options{}, defaults, c.other, inClass(c.class, ingressDoc("shop", c.annotations, rules("a.test/")))).translateClaimed()
+			r := f.Routes[0].Route
+			wantValue(t, "discovery, timeout and cluster IP", result{f.Clusters[0].Discovery, r.Forward.TimeoutMillis, r.Defaults.ByClusterIP}, c.want)
+		})
+	}
+}
