@@ -92,3 +92,10 @@ func TestClusterIdentityIsComplete(t *testing.T) {
 		t.Error("the tag is not part of the identity")
 	}
 }
+
+func TestMangledNamesKeepOnlyLettersAndDigits(t *testing.T) {
+	t.Parallel()
+	if got, want := string(AppendMangled(nil, "az.AZ-09[~]é")), "az_AZ_09_____"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
