@@ -112,3 +112,13 @@ func TestProbesAndADefaultBackendAreNoReasonToShare(t *testing.T) {
 		expect(t, e.shardCount(), want)
 	}
 }
+
+func TestFewCopiesInALargeProgramAreNotReported(t *testing.T) {
+	t.Parallel()
+	shared := numbered("/all", 400)
+	hosts := []*ir.VirtualHost{virtualHost("a.test", slices.Repeat(numbered("/rare", 250), 60)...)}
+	for i := range manyCopies {
+		hosts = append(hosts, virtualHost(fmt.Sprintf("h%03d.test", i), shared...))
+	}
+	expect(t, new(Copies).Check(programOfHosts(hosts)), nil)
+}

@@ -81,6 +81,9 @@ func TestSplitGivesEachNameItsOwnRoutes(t *testing.T) {
 		"an exact domain cannot match the end of a port": {
 			config("c", virtualHost("* web0", route("/a", anyPort))),
 			[]string{"* web0:", "a.test:*: /a"}},
+		"the virtual host has the name": {
+			config("c", virtualHost("* a.test", route("/a", name))),
+			[]string{"* a.test: /a(a.test)"}},
 		"the name belongs to another virtual host": {
 			config("c", virtualHost("*", route("/a", name)), virtualHost("a.test")),
 			[]string{"*:", "a.test:"}},
