@@ -1,0 +1,69 @@
+package attach
+
+import (
+	"testing"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+func TestRedirectsThatKeepTheirAuthenticationInClearText(t *testing.T) {
+	t.Parallel()
+	https := ir.Redirect{Scheme: "https"}
+	link := guardedRedirect(ir.Redirect{Scheme: "https", Host: "docs.test", Path: "/secret"})
+	response := func(header, value, body string) *ir.Route {
+		r := responding(guardedRedirect(https), ir.DirectResponse{Status: 302, Body: body})
+		r.Redirect = nil
+		r.ResponseHeaders.Add = []ir.HeaderValue{{Name: header, Value: value}}
+		return r
+	}
+	onlyRules := func(r *ir.Route) *ir.Route {
+		return with(r, func(r *ir.Route) { r.Features = []*ir.Feature{adminsGuard} })
+	}
+	for name, c := range map[string]struct {
+		route    *ir.Route
+		chain    *ir.FilterChain
+		kept     bool
+		warnings int
+	}{
+		"TLS that a proxy has ended": {guardedRedirect(https), &ir.FilterChain{HTTP: &ir.HTTPChain{RouteConfig: "routes", TLSTerminated: true}}, true, 0},
+		"rules on claims":            {onlyRules(guardedRedirect(https)), clearChain, false, 0},
+		"a link with only rules":     {onlyRules(link), clearChain, true, 0},
+		"a link without an origin":   {with(link, func(r *ir.Route) { r.Origins = nil }), clearChain, true, 0},
+		"a location with HTTP":       {response("location", "http://%REQ(:authority)%", ""), clearChain, true, 0},
+		"another header":             {response("refresh", "https://docs.test", ""), clearChain, true, 0},
+		"a body":                     {response("location", "https://docs.test", "moved"), clearChain, true, 1},
+		"a prefix of the protocol":   {guardedRedirect(https, ir.ValueMatch{Name: "x-forwarded-proto", Kind: ir.ValuePrefix, Value: "http"}), tlsChain, true, 0},
+		"another header with http":   {guardedRedirect(https, exactly("x-scheme", "http")), tlsChain, true, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p, diagnostics := new(Stage).RedirectFirst(servedBy(c.route, c.chain))
+			if kept := len(onlyRoute(p).Features) == 1; kept != c.kept || len(diagnostics) != c.warnings {
+				t.Errorf("kept: %t with %v, want %t with %d warnings", kept, diagnostics, c.kept, c.warnings)
+			}
+		})
+	}
+}
+
+func TestRouteNextToAnExemptRedirectKeepsItsAuthentication(t *testing.T) {
+	t.Parallel()
+	guarded := forwarding(ir.PathPrefix, "/", mappingRef).WithFeatures(passwordGuard)
+	p := servedBy(guardedRedirect(ir.Redirect{HTTPS: true}), clearChain)
+	firstHost(p).Routes = append(firstHost(p).Routes, guarded)
+	p, _ = new(Stage).RedirectFirst(p)
+	if got := firstHost(p).Routes; len(got[0].Features) != 0 || got[1] != guarded {
+		t.Errorf("the routes have the guards %v and %v", got[0].Features, got[1].Features)
+	}
+}
+
+func TestOnlyTheIngressWithTheTLSHostIsWarnedAboutItsLogin(t *testing.T) {
+	t.Parallel()
+	other := ingressRef
+	other.Name = "other"
+	p := servedBy(nil, clearChain)
+	*firstHost(p) = ir.VirtualHost{Origins: []ir.Origin{ingressRef}, Routes: []*ir.Route{
+		forwarding(ir.PathPrefix, "/other", other).WithFeatures(passwordGuard),
+		forwarding(ir.PathPrefix, "/", ingressRef).WithFeatures(loginWith(nil)),
+	}}
+	_, got := new(Stage).RedirectFirst(p)
+	wantMessages(t, got, "the tls hosts are also served in clear text, where OIDC login at https://id.test/authorize as client shop asks for credentials")
+}
