@@ -149,6 +149,7 @@ func TestPoliciesThatAttachToARoute(t *testing.T) {
 		"a route without a parent":                 {first: []translated{{webRoute(nil, "p").object, &ir.Fragments{Status: &ir.Status{}}}, named("{}")}},
 		"a carrier in a selecting namespace":       {first: []translated{webRoute(carrier("blog", "").object, ""), routePolicy(t, "blog", "p", "targetSelectors: [{}]")}, want: "p"},
 		"an invalid selector":                      {first: []translated{web, named("targetSelectors: [{kinds: [HTTPRout]}]")}, want: "p?"},
+		"two selected routes":                      {first: []translated{web, edit(webRoute(nil, ""), func(x translated) { x.object.Name = "api" }), named("targetSelectors: [{}]")}, want: "p p"},
 		"a later policy":                           {first: []translated{web}, then: []translated{named("targetSelectors: [{}]")}, want: "p"},
 		"a later route":                            {first: []translated{named("targetSelectors: [{}]")}, then: []translated{web}, want: "p"},
 		"a removed annotation":                     {first: []translated{webRoute(nil, "p"), named("{}")}, then: []translated{web}},
