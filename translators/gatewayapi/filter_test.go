@@ -117,3 +117,32 @@ func TestPrefixReplacementOfBackendNeedsPrefixMatch(t *testing.T) {
 			"spec.rules[0].backendRefs: a prefix can be replaced only where the match has a PathPrefix; its requests get status 500")
 	}
 }
+
+func TestValidRulesHaveNoDiagnostics(t *testing.T) {
+	t.Parallel()
+	const extension = "{type: ExtensionRef, extensionRef: {group: example.com, kind: Filter, name: a}}"
+	extensions := Extensions{{Group: "example.com", Kind: "Filter", Namespace: "app", Name: "a"}: ""}
+	for name, rules := range map[string]string{
+		"default rule":                    "",
+		"two ExtensionRefs":               "{filters: [" + extension + ", " + extension + "], " + toWeb + "}",
+		"header session with one backend": "{sessionPersistence: {type: Header}, " + toWeb + "}",
+		"anchored regular expression":     `{matches: [{path: {type: RegularExpression, value: "^/a$"}}], ` + toWeb + "}",
+	} {
+		out := lowerRules(t, rules, extensions)
+		expect(t, "diagnostics of "+name, messagesOf(out.Diagnostics), "")
+		expect(t, "routes of "+name, len(out.Routes), 1)
+	}
+}
+
+func TestBackendWithOwnRouteKeepsRewriteOfRule(t *testing.T) {
+	t.Parallel()
+	out := lowerRules(t, `{filters: [{type: URLRewrite, urlRewrite: {hostname: a.test}}],
+		backendRefs: [{name: web, port: 80, filters: [{type: CORS, cors: {allowOrigins: ["*"]}}]}]}`, nil)
+	expect(t, "host", out.Routes[0].Route.Forward.HostRewrite, "a.test")
+}
+
+func TestExactQueryValueTakesPrecedence(t *testing.T) {
+	t.Parallel()
+	out := lowerRules(t, "{matches: [{queryParams: [{name: a, type: RegularExpression, value: b}]}, {queryParams: [{name: a, value: b}]}], "+toWeb+"}", nil)
+	expect(t, "the exact match comes first", out.Routes[1].Order > out.Routes[0].Order, true)
+}

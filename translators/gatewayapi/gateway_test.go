@@ -130,6 +130,7 @@ func TestGatewayAddressFromRange(t *testing.T) {
 	for _, c := range []struct{ name, prefix, spec, diagnostics, programmed string }{
 		{"Chancery's port on an own address", "192.0.2.0/24", "listeners: [{name: http, port: 8001, protocol: HTTP}]", "", "Programmed: " + messageProgrammed},
 		{"address without a value", "192.0.2.0/24", "addresses: [{type: IPAddress}], listeners: [" + httpListener + "]", "", "Programmed: " + messageProgrammed},
+		{"inside the range", "192.0.2.0/24", "addresses: [{value: 192.0.2.9}], listeners: [" + httpListener + "]", "", "Programmed: " + messageProgrammed},
 		{"outside the range", "192.0.2.0/24", "addresses: [{value: 198.51.100.1}], listeners: [" + httpListener + "]",
 			"spec.addresses: 198.51.100.1 is outside the Gateway address range 192.0.2.0/24", noAddress},
 		{"range without a host address", "192.0.2.0/32", "listeners: [" + httpListener + "]",
@@ -191,6 +192,7 @@ func TestUnknownFieldClosesListenersThatItCovers(t *testing.T) {
 	gateway := ownGatewayWith(t, "edge", allowsSets+"tls: {pin: a}, listeners: ["+httpListener+", {name: tls, port: 443, protocol: TLS, tls: {mode: Passthrough}}]")
 	out := lowerFirst(t, frontEndWith(Options{}), gateway)
 	expect(t, "closed", []string{out.Sections[0].Closed, out.Sections[1].Closed}, []string{"", reason})
+	expect(t, "HTTP listener", conditionOf(out.Status.Listeners[0].Conditions, "Accepted"), "Accepted: the listener is accepted")
 
 	set := object(t, "ListenerSet", "set", "parentRef: {name: edge}, listeners: ["+httpsListener("a", 444)+"]")
 	route := object(t, "HTTPRoute", "web", "parentRefs: [{kind: ListenerSet, name: set}]")

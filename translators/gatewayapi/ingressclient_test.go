@@ -57,11 +57,20 @@ func TestModuleResourceTakesPrecedenceOverClientSettings(t *testing.T) {
 			c.setByModule(l)
 			ofModule := c.get(l)
 			expect(t, "diagnostics of another setting", configure("mergeSlashes: true", l), "")
+			expect(t, "value with another setting", c.get(l), ofModule)
 			expect(t, "diagnostics with the Module resource", configure(c.name+": "+c.value, l),
 				"data.client.yaml."+c.name+": has no effect: the equivalent key of the Module resource takes precedence")
 			expect(t, "value with the Module resource", c.get(l), ofModule)
 		})
 	}
+}
+
+func TestOtherClientSettingsKeepHopsOfModuleResource(t *testing.T) {
+	t.Parallel()
+	l := defaultListener(8080)
+	l.Chain.TrustedHops = 1
+	ConfigureDefaultListeners(defaultsWith(api.KeyClientSettings, "mergeSlashes: true"), []*ir.ListenerFragment{l}, false)
+	expect(t, "hops", l.Chain.TrustedHops, 1)
 }
 
 func TestDefaultListenersForwardOnlyWrittenHeaders(t *testing.T) {

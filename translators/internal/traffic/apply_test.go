@@ -60,6 +60,7 @@ func TestApplyToCluster(t *testing.T) {
 			want: &ir.Cluster{TLS: withALPN, HTTPVersion: ir.HTTPVersionNegotiated}},
 		{name: "Negotiated without TLS", spec: "backend: {httpVersion: Negotiated}",
 			warning: "backend.httpVersion" + cannotWork + "only a backend with TLS can negotiate a version"},
+		{name: "strict DNS", spec: "loadBalancer: {type: RoundRobin}", cluster: ir.Cluster{Host: "a.test", LoadBalancer: "round_robin"}},
 		{name: "logical DNS", spec: "loadBalancer: {type: RoundRobin}",
 			cluster: ir.Cluster{Discovery: ir.DiscoveryLogicalDNS, Host: "a.test", LoadBalancer: "round_robin"},
 			warning: "loadBalancer" + cannotWork + "with logical_dns, Envoy treats a.test as one endpoint"},
@@ -304,6 +305,16 @@ func TestOwnFieldsOfMapping(t *testing.T) {
 	expect(t, "limit in place of the Module resource's", *s.CircuitBreaker.MaxRequests, 1)
 }
 
+func TestOnlyOwnCORSTakesPrecedence(t *testing.T) {
+	t.Parallel()
+	for _, isGlobal := range []bool{false, true} {
+		r := newRoute("Mapping")
+		r.CORS = &ir.CORS{Global: isGlobal}
+		s, _ := ownFieldsOf(t, r, `cors: {allowOrigins: ["*"]}`)
+		expect(t, "inherits", s.CORS != nil, isGlobal)
+	}
+}
+
 func TestOwnBodyLimitMustBeWritten(t *testing.T) {
 	t.Parallel()
 	limit := ir.Feature{At: "metadata.annotations.size", BodyLimit: &ir.BodyLimit{MaxBytes: 1}}
@@ -341,6 +352,7 @@ func TestTimeoutsOfRuleAndPolicy(t *testing.T) {
 		{"own request timeout", "timeouts: {request: 2s}", request("9s"), 2000, 2000, 0, false},
 		{"only try", "timeouts: {backendRequest: 2s}", request("9s"), 2000, 2000, 0, false},
 		{"both timeouts with retries", "timeouts: {request: 9s, backendRequest: 2s}", request("9s") + retries, 2000, 9000, 2000, false},
+		{"own request timeout with retries", "timeouts: {request: 3s, backendRequest: 2s}", request("9s") + retries, 2000, 3000, 2000, false},
 		{"two tries and a pause", "timeouts: {backendRequest: 2s}", retries, 2000, 4250, 2000, false},
 		{"inherited request timeout", "timeouts: {backendRequest: 2s}", request("9s") + retries, 2000, 9000, 2000, true},
 		{"inherited timeout below one try", "timeouts: {backendRequest: 2s}", request("1s") + retries, 2000, 2000, 2000, false},
