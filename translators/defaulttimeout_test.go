@@ -29,3 +29,50 @@ func TestDefaultTimeoutAfterWasmModule(t *testing.T) {
 		}
 	}
 }
+
+func TestDefaultTimeoutYieldsToTheTimeoutOfTheRoutesOwnRule(t *testing.T) {
+	t.Parallel()
+	const paths = `{"spec": {"rules": [{"http": {"paths": [{"timeout": "1s"}, {}]}}]}}`
+	knative := &snapshot.Object{Ref: snapshot.Ref{Group: snapshot.KindKnativeIngress.Group, Kind: "Ingress"}, Raw: []byte(paths)}
+	route := objectOf(t, "HTTPRoute", "web", "rules: [{timeouts: {request: 1s}}]")
+	for _, c := range []struct {
+		name   string
+		object *snapshot.Object
+		rule   uint32
+		at     string
+		want   bool
+	}{
+		{"rule with a timeout", route, 1, "", true},
+		{"no rule", route, 0, "", false},
+		{"unknown rule", route, 2, "", false},
+		{"Knative path with a timeout", knative, 0, "spec.rules[0].http.paths[0]", true},
+		{"Knative path without one", knative, 0, "spec.rules[0].http.paths[1]", false},
+		{"unknown Knative path", knative, 0, "spec.rules[0].http.paths[2]", false},
+		{"unknown Knative rule", knative, 0, "spec.rules[1].http.paths[0]", false},
+		{"no Knative path", knative, 0, "spec", false},
+	} {
+		if got := setsTimeout(c.object, &ir.RouteFragment{At: c.at, Route: &ir.Route{Rule: c.rule}}); got != c.want {
+			t.Errorf("%s: got %t, want %t", c.name, got, c.want)
+		}
+	}
+}
+
+func TestWasmModulesTimeoutIsComparedWithinItsRule(t *testing.T) {
+	t.Parallel()
+	original := &ir.Fragments{Routes: []*ir.RouteFragment{
+		{Route: &ir.Route{Rule: 1, Forward: &ir.Forward{TimeoutMillis: 5000}}},
+		{Route: &ir.Route{Rule: 2, Redirect: &ir.Redirect{}}},
+	}}
+	if !changedTimeout(original, &ir.Route{Rule: 2, Forward: &ir.Forward{TimeoutMillis: 5000}}) {
+		t.Error("the timeout of another rule counts as the route's original one")
+	}
+}
+
+func TestDefaultTimeoutIgnoresARouteOfAnotherInstallation(t *testing.T) {
+	t.Parallel()
+	o := objectOf(t, "HTTPRoute", "web", "")
+	o.Annotations = map[string]string{defaultTimeoutAnnotation: "7000"}
+	if got := withDefaultTimeout(o, nil, nil); got != nil {
+		t.Errorf("got %+v", got)
+	}
+}
