@@ -103,3 +103,22 @@ func TestSnakeCaseKeepsMapKeys(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestProgramSizesCoverEachRegularExpressionOfARoute(t *testing.T) {
+	t.Parallel()
+	const large, tooLarge = "a{10}", ": it needs at least 11 instructions, and the limit is 10"
+	regex, exact := []ir.ValueMatch{{Kind: ir.ValueRegex, Value: large}}, []ir.ValueMatch{{Kind: ir.ValueExact, Value: large}}
+	for want, r := range map[string]ir.Route{
+		"":                                    {Match: ir.Match{PathKind: ir.PathExact, Path: large, Headers: exact, Query: exact}},
+		"match.safe_regex" + tooLarge:         {Match: ir.Match{PathKind: ir.PathRegex, Path: "abcdefghi[j]"}},
+		"match.headers.safe_regex" + tooLarge: {Match: ir.Match{Headers: regex}},
+		"match.query_parameters.safe_regex" + tooLarge: {Match: ir.Match{Query: regex}},
+		"cors.allow_origin_string_match" + tooLarge:    {CORS: &ir.CORS{OriginRegex: []string{large}}},
+	} {
+		var f Errors
+		ProgramSizes(&r, 10, &f)
+		if got := errorText(f); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package clusters
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 
 	upstreamv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/upstreams/http/v3"
@@ -34,6 +35,8 @@ func TestMessageRejectsContradictorySettings(t *testing.T) {
 		"negotiation in clear text": {ir.Cluster{HTTPVersion: ir.HTTPVersionNegotiated},
 			`the HTTP version "negotiated" must be client, or with TLS negotiated`},
 		"unknown HTTP version": {ir.Cluster{HTTPVersion: "3", TLS: &ir.UpstreamTLS{}}, `the HTTP version "3" must be client, or with TLS negotiated`},
+		"load balancer":        {ir.Cluster{LoadBalancer: "random"}, `"random" must be one of round_robin, least_request, ring_hash, maglev`},
+		"one priority twice":   {ir.Cluster{CircuitBreakers: []ir.CircuitBreaker{{}, {Priority: "default"}}}, `priority "default" appears twice`},
 		"PROXY version":        {ir.Cluster{ProxyProtocol: 3}, "the PROXY protocol version 3 must be 1 or 2"},
 		"own Secret":           {ir.Cluster{SecretHeaders: secretHeader, Origins: []ir.Origin{{Namespace: "shop"}}}, ""},
 		"Secret of another namespace": {ir.Cluster{SecretHeaders: secretHeader, Origins: []ir.Origin{{Namespace: "blog"}}},
@@ -96,5 +99,37 @@ func TestOneProtocolOptionIsEnough(t *testing.T) {
 				t.Errorf("got %v, want %v", got, want)
 			}
 		})
+	}
+}
+
+func TestProbeOffersHTTP2OnlyIfItsClusterSetsNoALPN(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		cluster ir.Cluster
+		want    string
+	}{
+		"HTTP/1.1 with TLS":    {ir.Cluster{TLS: &ir.UpstreamTLS{}}, "HTTP1 []"},
+		"HTTP/2 in clear text": {ir.Cluster{HTTP2: true}, "HTTP2 []"},
+		"HTTP/2 with TLS":      {ir.Cluster{HTTP2: true, TLS: &ir.UpstreamTLS{}}, "HTTP2 [h2]"},
+		"HTTP/2 with ALPN":     {ir.Cluster{HTTP2: true, TLS: &ir.UpstreamTLS{Params: ir.TLSParams{ALPN: []string{"grpc-exp"}}}}, "HTTP2 []"},
+	} {
+		h := healthCheck(&tc.cluster, &ir.HealthCheck{HTTP: &ir.HTTPHealthCheck{Path: "/"}}, new(checks.Errors))
+		if got := fmt.Sprint(h.GetHttpHealthCheck().CodecClientType, h.TlsOptions.GetAlpnProtocols()); got != tc.want {
+			t.Errorf("%s: got %s, want %s", name, got, tc.want)
+		}
+	}
+}
+
+func TestReplacedAddressKeepsTheHostForRewrites(t *testing.T) {
+	t.Parallel()
+	for want, c := range map[string]ir.Cluster{
+		"web as ":              {Host: "web"},
+		"192.0.2.1 as web":     {Host: "web", ClusterIP: "192.0.2.1"},
+		"web.shop.svc. as web": {Host: "web", DNSName: "web.shop.svc."},
+	} {
+		e := loadAssignment(&c).Endpoints[0].LbEndpoints[0].GetEndpoint()
+		if got := e.Address.GetSocketAddress().Address + " as " + e.Hostname; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }

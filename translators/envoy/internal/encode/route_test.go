@@ -28,6 +28,14 @@ func TestRouteEncodesItsSettings(t *testing.T) {
 			`"route": {"cluster": "web", "timeout": "0s", "prefixRewrite": "/"}`},
 		"hash of a query parameter": {ir.Route{Match: root, Forward: &ir.Forward{Clusters: to, Hash: []ir.HashPolicy{{Query: "user"}}}},
 			`"route": {"cluster": "web", "timeout": "0s", "hashPolicy": [{"queryParameter": {"name": "user"}}]}`},
+		"hash of cookies and the address": {ir.Route{Match: root, Forward: &ir.Forward{Clusters: to, Hash: []ir.HashPolicy{
+			{Cookie: &ir.HashCookie{Name: "a"}}, {Cookie: &ir.HashCookie{Name: "b", TTLSeconds: new(int64(60))}}, {SourceIP: true},
+		}}}, `"route": {"cluster": "web", "timeout": "0s",
+			"hashPolicy": [{"cookie": {"name": "a"}}, {"cookie": {"name": "b", "ttl": "60s"}}, {"connectionProperties": {"sourceIp": true}}]}`},
+		"one backend with its own headers": {ir.Route{Match: root, Forward: &ir.Forward{
+			Clusters: []ir.WeightedCluster{{Cluster: "web", RequestHeaders: ir.HeaderChanges{Remove: []string{"x-a"}}}}, Hash: []ir.HashPolicy{{Header: "x-b"}},
+		}}, `"route": {"timeout": "0s", "hashPolicy": [{"header": {"headerName": "x-b"}}],
+			"weightedClusters": {"clusters": [{"name": "web", "weight": 1, "requestHeadersToRemove": ["x-a"]}]}}`},
 		"redirect without the query": {ir.Route{Match: root, Redirect: &ir.Redirect{StripQuery: true}}, `"redirect": {"stripQuery": true}`},
 		"CORS with its own Vary: Origin": {withCORS("Vary", "origin"),
 			`"redirect": {}, "responseHeadersToAdd": [{"header": {"key": "Vary", "value": "origin"}}]`},
@@ -75,6 +83,34 @@ func TestProbesComeOnlyFromEmissarysModuleResource(t *testing.T) {
 	} {
 		if got := IsProbe(&ir.Route{Origins: tc.origins}); got != tc.want {
 			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
+
+func TestIdleTimeoutOutlastsAllTriesOfARequest(t *testing.T) {
+	t.Parallel()
+	perTry := new(int64(200_000))
+	for name, tc := range map[string]struct {
+		forward ir.Forward
+		want    int64 // 0 for Envoy's default
+	}{
+		"long timeout":             {ir.Forward{TimeoutMillis: 600_000}, 601_000},
+		"two tries by default":     {ir.Forward{Retry: &ir.RetryPolicy{PerTryTimeoutMillis: perTry}}, 403_000},
+		"three tries":              {ir.Forward{Retry: &ir.RetryPolicy{PerTryTimeoutMillis: perTry, NumRetries: new(uint32(2))}}, 604_000},
+		"tries in a short timeout": {ir.Forward{TimeoutMillis: 3000, Retry: &ir.RetryPolicy{PerTryTimeoutMillis: perTry}}, 0},
+	} {
+		if got, set := idleTimeout(&tc.forward); set != (tc.want > 0) || set && got != tc.want {
+			t.Errorf("%s: got %d and %v, want %d", name, got, set, tc.want)
+		}
+	}
+}
+
+func TestRemovalOfASegmentPrefixKeepsTheCaseRuleOfItsMatch(t *testing.T) {
+	t.Parallel()
+	for ignoreCase, want := range map[bool]string{false: `^/v1\.0/*`, true: `(?i)^/v1\.0/*`} {
+		match := &ir.Match{PathKind: ir.PathSegments, Path: "/v1.0/", IgnoreCase: ignoreCase}
+		if _, got := rewrite(&ir.Forward{PrefixRewrite: new("/")}, match, new(checks.Errors)); got.GetPattern().GetRegex() != want {
+			t.Errorf("got %v, want %s", got, want)
 		}
 	}
 }

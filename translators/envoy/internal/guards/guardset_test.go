@@ -94,9 +94,16 @@ func TestRejectionKeysNameThePlaceOfEachGuard(t *testing.T) {
 		"rules after those of an older Envoy": {older: true, features: append(slices.Clip(threeServers), headerRule), want: "step0 | step1 | step2 | "},
 
 		"claims take the first step": {features: []string{manyClaims, numberedAuth(1), rateLimit(1, 1000, "")}, want: "jwt step0 | step1 | limit"},
+		"claims displace no server": {features: append([]string{manyClaims}, threeServers...),
+			want: "jwt rbac_access_denied_matched_policy[claim-ID] | step0 | step1 | step2"},
 		"claims leave a limit its step": {features: []string{manyClaims, numberedAuth(1), numberedAuth(2), rateLimit(2, 1000, ""), rateLimit(3, 60_000, "")},
 			want: "jwt rbac_access_denied_matched_policy[claim-ID] | step0 | step1 | limit step2 | limit"},
 
+		"quota of a client after a login": {features: []string{numberedLogin(1), rateLimit(2, 1000, perClient), rateLimit(3, 60_000, perClient)},
+			want: "login " + redirect + "| client | client limit"},
+		"quota of other clients":      {features: []string{rateLimit(2, 1000, ""), rateLimit(3, 60_000, `, "perHeader": "x-user"`)}, want: "limit | limit"},
+		"quota of other routes":       {features: []string{rateLimit(2, 1000, ""), rateLimit(3, 60_000, perTarget)}, want: "limit | limit"},
+		"quota with a higher rate":    {features: []string{rateLimit(1, 1000, ""), rateLimit(600, 60_000, "")}, want: "limit | limit"},
 		"burst and quota of a client": {features: []string{rateLimit(2, 1000, perClient), rateLimit(3, 60_000, perClient)}, want: "client | client local_rate_limited"},
 		"burst and quota of a target": {features: []string{rateLimit(2, 1000, perTarget), rateLimit(3, 60_000, perTarget)}, want: "limit step2 | limit"},
 		"burst and quota at one rate": {features: []string{rateLimit(1, 1000, ""), rateLimit(60, 60_000, "")}, want: "limit step2 | limit"},

@@ -2,9 +2,11 @@ package guards
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	luav3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/lua/v3"
+	oauthv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/oauth2/v3"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -75,5 +77,27 @@ func TestLoginRedirectsGetNoInvalidResponseHeader(t *testing.T) {
 		if got := set.OwnSettings([]ir.HeaderValue{{Name: "x-a", Value: value}})[identityFilter] != nil; got != want {
 			t.Errorf("the header is added with the value %q: got %v, want %v", value, got, want)
 		}
+	}
+}
+
+func TestLoginUsesTheDiscoveredURLsAndKeys(t *testing.T) {
+	t.Parallel()
+	const discovery = `"discovery": {"issuer": {"url": "https://id.test", "cluster": "id"},
+		"urls": {"authorization_endpoint": "https://id.test/a", "token_endpoint": "https://id.test/t", "jwks_uri": "https://id.test/k"}}`
+	login := func(discovery string) *Feature {
+		return translate(t, `"oidc": {"clientId": "shop", "clientSecret": {"name": "s", "key": "text"}, "token": {"cluster": "id"}, `+
+			discovery+`, "bearer": [{`+discovery+`}]}`)
+	}
+	x := login(discovery)
+	config := x.filters[0].message.(*oauthv3.OAuth2).Config
+	got := []string{config.AuthorizationEndpoint, config.TokenEndpoint.Uri, x.RemoteProviders[0].GetRemoteJwks().HttpUri.Uri}
+	if want := []string{"https://id.test/a", "https://id.test/t", "https://id.test/k"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if len(config.PassThroughMatcher) != 1 || config.PassThroughMatcher[0].Name != "authorization" {
+		t.Errorf("bearer tokens pass the login with %v", config.PassThroughMatcher)
+	}
+	if login(strings.ReplaceAll(discovery, "id.test", "other.test")).Secrets[0].Name == x.Secrets[0].Name {
+		t.Error("the logins of two issuers share a session")
 	}
 }

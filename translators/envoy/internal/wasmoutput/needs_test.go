@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	aggregatev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/clusters/aggregate/v3"
 
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
@@ -92,5 +93,20 @@ func TestReferencesStartWithTheFirstName(t *testing.T) {
 				t.Errorf("got %q, want %q", got, tc.want)
 			}
 		})
+	}
+}
+
+func TestCheckRejectsListenersOnOneSocket(t *testing.T) {
+	t.Parallel()
+	listener := func(name, address string, port uint32) *ir.Resource {
+		return wire.WithMessage(&ir.Resource{Type: ir.TypeListener, Name: name}, &listenerv3.Listener{Address: build.Address(address, port)})
+	}
+	set := ir.ResourceSet{ir.TypeListener: {
+		listener("a", "::1", 80), listener("b", "0:0::1", 80), listener("c", "::1", 81), listener("d", "::1", 0), listener("e", "::1", 0),
+	}}
+	for name, want := range map[string]string{"a": `listener "b" has the same address (TCP ::1 80)`, "c": "", "d": ""} {
+		if got := Around(set, NeedsOf).Check(ir.Find(set[ir.TypeListener], name), 100); got != want {
+			t.Errorf("%s: got %q, want %q", name, got, want)
+		}
 	}
 }
