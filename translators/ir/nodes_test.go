@@ -1,0 +1,148 @@
+package ir
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestChangesYieldsEachNameWhosePointerDiffers(t *testing.T) {
+	t.Parallel()
+	kept := &Cluster{Name: "c"}
+	before, after := []*Cluster{{Name: "a"}, kept, {Name: "d"}}, []*Cluster{{Name: "b"}, kept, {Name: "d"}, {Name: "e"}}
+	var got []string
+	for old, now := range Changes(before, after) {
+		got = append(got, cmp.Or(old, &Cluster{}).Name+">"+cmp.Or(now, &Cluster{}).Name)
+	}
+	expect(t, "changes", got, []string{"a>", ">b", "d>d", ">e"})
+	expect(t, "inserted name", Insert(before, &Cluster{Name: "b"}), []*Cluster{before[0], {Name: "b"}, kept, before[2]})
+	expect(t, "existing name", Insert(before, &Cluster{Name: "c", Port: 1}), before)
+}
+
+func TestIteratorsStopAtABreak(t *testing.T) {
+	t.Parallel()
+	configs := []*RouteConfig{routeConfig("r", virtualHost("a", "1", "2"), virtualHost("b", "3")), routeConfig("s", virtualHost("c", "4"))}
+	paths := []string{"/", "/a", "/ab", "/ac"}
+	index := NewPathIndex(map[int][]int{0: {0, 1, 2, 3}}, func(i int) string { return paths[i] })
+	hosts := &Match{Headers: []ValueMatch{hostCondition(ValueExact, "a"), hostCondition(ValueExact, "b")}}
+	for name, run := range map[string]func(stop func() bool){
+		"AllRoutes":     func(stop func() bool) { AllRoutes(configs)(func(*Route) bool { return stop() }) },
+		"HostChanges":   func(stop func() bool) { HostChanges(nil, configs)(func(_, _ *VirtualHost) bool { return stop() }) },
+		"Above":         func(stop func() bool) { index.Above(0, "/ab")(func([]int) bool { return stop() }) },
+		"Related":       func(stop func() bool) { index.Related(0, "/a")(func([]int) bool { return stop() }) },
+		"RequiredHosts": func(stop func() bool) { hosts.RequiredHosts()(func(int, HostMatch) bool { return stop() }) },
+	} {
+		calls := 0
+		run(func() bool {
+			calls++
+			return false
+		})
+		expect(t, name, calls, 1)
+	}
+}
+
+func TestRouteComparerComparesFeaturesByContent(t *testing.T) {
+	t.Parallel()
+	limited := func(size int64) *Route { return &Route{Features: []*Feature{{BodyLimit: &BodyLimit{MaxBytes: size}}}} }
+	var c RouteComparer
+	expect(t, "same limit", c.Equal(limited(1), limited(1)), true)
+	expect(t, "other limit", c.Equal(limited(1), limited(2)), false)
+}
+
+func TestClusterMapHasTheServedClusters(t *testing.T) {
+	t.Parallel()
+	p := &Program{
+		Clusters:     []*Cluster{{Name: "dns", Discovery: DiscoveryStrictDNS, EndpointSet: "s"}, {Name: "eds", Discovery: DiscoveryEDS, EndpointSet: "s"}, {Name: "unserved"}},
+		EndpointSets: []*EndpointSet{{Name: "s", Endpoints: []Endpoint{{Address: "192.0.2.1", Port: 80}}}},
+	}
+	for name, c := range map[string]struct {
+		served []*Resource
+		want   string
+	}{
+		"none": {nil, "{}\n"},
+		"two": {[]*Resource{{Name: "dns"}, {Name: "eds"}}, `{
+  "dns": {"discovery":"strict_dns","endpointSet":"s"},
+  "eds": {"discovery":"eds","endpointSet":"s","endpoints":[{"address":"192.0.2.1","port":80}]}
+}
+`},
+	} {
+		var out strings.Builder
+		expect(t, name, WriteClusterMap(&out, p, ResourceSet{TypeCluster: c.served}), nil)
+		expect(t, name, out.String(), c.want)
+	}
+}
+
+func TestHealthCheckProtocol(t *testing.T) {
+	t.Parallel()
+	for want, h := range map[string]HealthCheck{"http": {HTTP: &HTTPHealthCheck{}}, "grpc": {GRPC: &GRPCHealthCheck{}}, "tcp": {TCP: true}} {
+		expect(t, want, h.Protocol(), want)
+	}
+}
+
+func TestMapBackendsVisitsTheBackendAndItsStandby(t *testing.T) {
+	t.Parallel()
+	pods := func(c *Cluster) *Cluster { return &Cluster{EndpointSet: c.EndpointSet + "/pods"} }
+	for set, want := range map[string]string{"k8s/n/a/80": "k8s/n/a/80/pods", "k8s/n/a/80/or:k8s/n/b/80": "k8s/n/a/80/pods/or:k8s/n/b/80/pods"} {
+		expect(t, set, (&Cluster{EndpointSet: set}).MapBackends(pods).EndpointSet, want)
+	}
+	_, isConsul := ParseConsulSet("k8s/n/a/80")
+	expect(t, "the set of a Service belongs to Consul", isConsul, false)
+}
+
+func TestRouteConfigIsFoundByItsServedName(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]bool{"https-a": true, "https-a" + GuardsMark + "1": true, "https-" + SharedConfigMark + "1": true, "https-": false} {
+		expect(t, name, (&RouteConfig{Name: "https-a"}).ServedAs(name), want)
+	}
+}
+
+func TestBindPortRangeIsInclusive(t *testing.T) {
+	t.Parallel()
+	for port, want := range map[int]bool{61999: false, 62000: true, 64999: true, 65000: false} {
+		expect(t, fmt.Sprint(port), IsBindPort(port), want)
+	}
+}
+
+func TestRegexLimitHasADefault(t *testing.T) {
+	t.Parallel()
+	for bootstrap, want := range map[*Bootstrap]uint32{nil: 200, {}: 200, {RegexMaxSize: 300}: 300} {
+		expect(t, fmt.Sprint(bootstrap), bootstrap.RegexLimit(), want)
+	}
+}
+
+func TestJoinAddsEachEndpointRequestOnce(t *testing.T) {
+	t.Parallel()
+	f := &Fragments{EndpointSets: []EndpointRequest{{Name: "a"}}}
+	f.Join(&Fragments{EndpointSets: []EndpointRequest{{Name: "a"}, {Name: "b"}}})
+	expect(t, "requests", f.EndpointSets, []EndpointRequest{{Name: "a"}, {Name: "b"}})
+}
+
+func TestDefaultTimeoutMovesToTheTryUnlessThatCouldResend(t *testing.T) {
+	t.Parallel()
+	defaults := TrafficDefaults{Retry: true, TimeoutMillis: 3000}
+	for name, c := range map[string]struct {
+		route   Route
+		timeout int64
+	}{
+		"default retry":   {Route{Forward: &Forward{}}, 0},
+		"no retries":      {Route{Forward: &Forward{Retry: &RetryPolicy{NumRetries: new(uint32(0))}}}, 0},
+		"two retries":     {Route{Forward: &Forward{Retry: &RetryPolicy{NumRetries: new(uint32(2))}}}, 3000},
+		"unlimited tries": {Route{Forward: &Forward{Retry: &RetryPolicy{PerTryTimeoutMillis: new(int64(0))}}}, 3000},
+		"router header":   {Route{Forward: &Forward{}, RequestHeaders: HeaderChanges{Add: []HeaderValue{{Name: "X-Envoy-Retry-On"}}}}, 3000},
+	} {
+		c.route.Defaults = defaults
+		c.route.Forward.TimeoutMillis = 3000
+		expect(t, name, c.route.EffectiveForward().TimeoutMillis, c.timeout)
+	}
+	expect(t, "no backend", (&Route{Defaults: defaults}).EffectiveForward(), nil)
+	mirrored := &Route{Defaults: defaults, Forward: &Forward{Mirrors: []Mirror{{}}, Retry: &RetryPolicy{MaxBodyBytes: 5}}}
+	expect(t, "written body size", mirrored.EffectiveForward().Retry.MaxBodyBytes, 5)
+}
+
+func TestFilterAcceptsNullAsItsConfiguration(t *testing.T) {
+	t.Parallel()
+	var f Filter
+	expect(t, "error", f.UnmarshalJSON([]byte(`{"name": "envoy.filters.http.cors", "config": null}`)), nil)
+	expect(t, "filter", f, Filter{Name: FilterCORS})
+}
