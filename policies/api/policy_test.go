@@ -1,0 +1,88 @@
+package api
+
+import (
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+)
+
+func TestMatchNeedsEveryCondition(t *testing.T) {
+	t.Parallel()
+	o := &snapshot.Object{Ref: snapshot.Ref{Kind: "Mapping", Namespace: "shop"}}
+	for name, c := range map[string]struct {
+		match  Match
+		tenant string
+		want   bool
+	}{
+		"no condition":       {Match{}, "", true},
+		"namespace":          {Match{Namespaces: []string{"sh*"}}, "", true},
+		"other namespace":    {Match{Namespaces: []string{"ba*"}}, "", false},
+		"only * is special":  {Match{Namespaces: []string{"sho?"}}, "", false},
+		"excluded namespace": {Match{ExcludedNamespaces: []string{"shop"}}, "", false},
+		"absent empty label": {Match{Labels: map[string]string{"public": ""}}, "", false},
+		"tenant":             {Match{Tenants: []string{"a"}}, "a", true},
+		"other tenant":       {Match{Tenants: []string{"a"}}, "b", false},
+		"no tenant":          {Match{Tenants: []string{""}}, "", false},
+	} {
+		expect(t, name, c.match.Takes(o, c.tenant), c.want)
+	}
+	expect(t, "no kinds", new(Match).TakesKind(o.GroupKind()), true)
+}
+
+func TestNamespaceSelectorFollowsKubernetesWebhooks(t *testing.T) {
+	t.Parallel()
+	public := map[string]string{"public": "yes"}
+	m := Match{NamespaceSelector: &metav1.LabelSelector{MatchLabels: public}}
+	for name, c := range map[string]struct {
+		object snapshot.Object
+		labels map[string]string
+		want   bool
+	}{
+		"selected":        {snapshot.Object{Ref: snapshot.Ref{Kind: "Service", Namespace: "a"}}, public, true},
+		"own labels":      {snapshot.Object{Ref: snapshot.Ref{Kind: "Service", Namespace: "a"}, Labels: public}, nil, false},
+		"cluster-scoped":  {snapshot.Object{Ref: snapshot.Ref{Kind: "GatewayClass", Name: "a"}}, nil, true},
+		"other Namespace": {snapshot.Object{Ref: snapshot.Ref{Kind: "Namespace", Name: "a"}}, nil, false},
+	} {
+		expect(t, name, m.TakesNamespace(&c.object, c.labels), c.want)
+	}
+}
+
+func TestEnforcementDependsOnThePoint(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		listed, asked Point
+		want          Enforcement
+	}{
+		"listed":                {PointCLI, PointCLI, EnforceDeny},
+		"not listed":            {PointCLI, PointCompile, ""},
+		"audit covers all":      {PointCLI, PointAudit, EnforceDeny},
+		"audit in the gateway":  {PointAudit, PointCompile, EnforceAudit},
+		"audit skips a webhook": {PointAudit, PointWebhook, ""},
+	} {
+		expect(t, name, (&PolicySpec{Enforcement: EnforceDeny, Points: []Point{c.listed}}).At(c.asked), c.want)
+	}
+}
+
+func TestDeadlineMustBePositive(t *testing.T) {
+	t.Parallel()
+	for deadline, want := range map[string]time.Duration{"": DefaultDeadline, "0s": DefaultDeadline, "2s": 2 * time.Second} {
+		expect(t, deadline, (&PolicySpec{Deadline: deadline}).TimeLimit(), want)
+	}
+}
+
+func TestTargetHasAKindAndAScope(t *testing.T) {
+	t.Parallel()
+	target := Target{Kind: "Mapping", Name: "a"}
+	expect(t, "other kind", target.Is(snapshot.Ref{Kind: "Host", Name: "a"}), false)
+	expect(t, "whole object", target.Scope(), "")
+	target.Hosts = &[]string{"a.test", "b.test"}
+	expect(t, "hosts", target.Scope(), "hosts a.test, b.test")
+}
+
+func TestOnlyTenantsHaveNoNamespace(t *testing.T) {
+	t.Parallel()
+	expect(t, "kinds", ClusterScoped(), []string{"tenants"})
+}
