@@ -1,10 +1,12 @@
 package api
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/yaml"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 )
@@ -85,4 +87,48 @@ func TestTargetHasAKindAndAScope(t *testing.T) {
 func TestOnlyTenantsHaveNoNamespace(t *testing.T) {
 	t.Parallel()
 	expect(t, "kinds", ClusterScoped(), []string{"tenants"})
+}
+
+func TestCRDHasRequiredFieldsRulesAndDescriptions(t *testing.T) {
+	t.Parallel()
+	text, err := Definitions()
+	if err != nil {
+		t.Fatal(err)
+	}
+	type field struct {
+		Type, Description string
+		Required          []string
+		Properties        map[string]*field
+		Items             *field
+		Rules             []any `json:"x-kubernetes-validations"`
+	}
+	roots := map[string]*field{}
+	for document := range strings.SplitSeq(string(text), "\n---\n") {
+		var crd struct {
+			Spec struct {
+				Names    struct{ Kind string }
+				Versions []struct {
+					Schema struct{ OpenAPIV3Schema *field }
+				}
+			}
+		}
+		if err := yaml.Unmarshal([]byte(document), &crd); err != nil {
+			t.Fatal(err)
+		}
+		roots[crd.Spec.Names.Kind] = crd.Spec.Versions[0].Schema.OpenAPIV3Schema
+	}
+	spec := roots["Tenant"].Properties["spec"]
+	expect(t, "required fields", spec.Required, []string{"owner"})
+	expect(t, "rules for the name", len(roots["Tenant"].Rules), 1)
+	expect(t, "types", []string{spec.Properties["owner"].Type, spec.Properties["maxPolicies"].Type}, []string{"string", "integer"})
+	expect(t, "field has a description", spec.Properties["owner"].Description != "", true)
+	expect(t, "field of an item has a description", spec.Properties["paths"].Items.Properties["host"].Description != "", true)
+	expect(t, "empty properties, which the API server drops", strings.Contains(string(text), "properties: {}"), false)
+}
+
+func TestGrantHasOnlySuffixWildcards(t *testing.T) {
+	t.Parallel()
+	for granted, want := range map[string]bool{"*.test": true, "*": false, "a.*": false} {
+		expect(t, granted, HostCovers(granted, "a.test"), want)
+	}
 }

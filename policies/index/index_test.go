@@ -241,3 +241,11 @@ func TestObjectsOfEveryAPIClaimHosts(t *testing.T) {
 		expect(t, name, claimedHosts(created(t, 0, c.kind, "a", c.spec)), c.want)
 	}
 }
+
+func TestMalformedGrantIsHiddenFromOtherTenants(t *testing.T) {
+	t.Parallel()
+	for _, raw := range []string{`{"spec": 1}`, `{"spec": {}}`, `{"spec": {"from": 1}}`, `{}`, `[]`} {
+		grant := &snapshot.Object{Ref: snapshot.Ref{Group: kindGrant.Group, Kind: kindGrant.Kind, Namespace: "bank", Name: "g"}, Raw: []byte(raw)}
+		expect(t, raw, readAs(t, NewStore(indexOf(grant), nil), "shop", "chancery index grants"), "{}")
+	}
+}

@@ -249,3 +249,29 @@ func TestPathSpellingsIncludeEscapedForms(t *testing.T) {
 		expect(t, name, regexp.MustCompile("^(?:"+c.match.PathSpellings()+")$").MatchString(c.path), c.want)
 	}
 }
+
+func TestMatchDoesNotCoverWiderRequests(t *testing.T) {
+	t.Parallel()
+	red := []ValueMatch{{Name: "team", Kind: ValueExact, Value: "red"}}
+	for name, c := range map[string]struct {
+		wide, narrow Match
+		want         bool
+	}{
+		"query":               {Match{PathKind: PathPrefix, Path: "/", Query: red}, Match{PathKind: PathPrefix, Path: "/"}, false},
+		"regex and its text":  {Match{PathKind: PathRegex, Path: "/a"}, Match{PathKind: PathPrefix, Path: "/a"}, false},
+		"exact root":          {Match{PathKind: PathExact, Path: "/"}, Match{PathKind: PathPrefix, Path: "/a"}, false},
+		"one case and any":    {Match{PathKind: PathPrefix, Path: "/a"}, Match{PathKind: PathPrefix, Path: "/a", IgnoreCase: true}, false},
+		"prefix and segments": {Match{PathKind: PathPrefix, Path: "/a"}, Match{PathKind: PathSegments, Path: "/a"}, true},
+	} {
+		expect(t, name, c.wide.Covers(&c.narrow), c.want)
+	}
+}
+
+func TestHostConditionIsCertainOnlyIfItIsExactAndIgnoresCase(t *testing.T) {
+	t.Parallel()
+	for pattern, want := range map[string]PortSet{`(?i)a\.test`: WithoutPort, `a\.test`: 0, `(?i)a\.test(:80)?`: 0} {
+		h := new(hostCondition(ValueRegex, pattern)).Host()
+		expect(t, pattern, h.Certain(), want)
+	}
+	expect(t, "single literal", new(hostCondition(ValueRegex, `a\.test`)).Host().Name, "a.test")
+}

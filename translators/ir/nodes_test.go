@@ -2,7 +2,12 @@ package ir
 
 import (
 	"cmp"
+	"crypto/ed25519"
+	"crypto/x509"
+	"encoding/pem"
 	"fmt"
+	"math/big"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -145,4 +150,44 @@ func TestFilterAcceptsNullAsItsConfiguration(t *testing.T) {
 	var f Filter
 	expect(t, "error", f.UnmarshalJSON([]byte(`{"name": "envoy.filters.http.cors", "config": null}`)), nil)
 	expect(t, "filter", f, Filter{Name: FilterCORS})
+}
+
+func TestReplaceReturnsAnUnchangedListItself(t *testing.T) {
+	t.Parallel()
+	list := []*Route{{}, {}}
+	expect(t, "same array", &Replace(list, func(r *Route) *Route { return r })[0] == &list[0], true)
+}
+
+func TestDrainingSetHasThePlainBackend(t *testing.T) {
+	t.Parallel()
+	backend, _ := (&Cluster{EndpointSet: "k8s/n/a/80/with:draining"}).SplitStandby()
+	expect(t, "endpoint set", backend.EndpointSet, "k8s/n/a/80")
+}
+
+func TestFirstCertificateSkipsOtherBlocks(t *testing.T) {
+	t.Parallel()
+	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	template := &x509.Certificate{SerialNumber: big.NewInt(7)}
+	der, err := x509.CreateCertificate(nil, template, template, key.Public(), key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := slices.Concat(pem.EncodeToMemory(&pem.Block{Type: "OTHER"}), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
+	expect(t, "serial number", FirstCertificate(text).SerialNumber.Int64(), 7)
+}
+
+func TestRewriteOfAWholeRegexMatchCanReachARestrictedPath(t *testing.T) {
+	t.Parallel()
+	restricted := []*Feature{{RestrictedPaths: &RestrictedPaths{Prefixes: []string{"/metrics"}}}}
+	for name, c := range map[string]struct {
+		forward *Forward
+		want    string
+	}{
+		"restricted target": {&Forward{PrefixRewrite: new("/metrics")}, "/metrics"},
+		"root":              {&Forward{PrefixRewrite: new("/")}, ""},
+		"no backend":        {nil, ""},
+	} {
+		_, got := (&Route{Match: Match{PathKind: PathRegex, Path: "/a/.*"}, Forward: c.forward, Features: restricted}).RewrittenToRestricted()
+		expect(t, name, got, c.want)
+	}
 }

@@ -168,3 +168,20 @@ func TestCandidatesAreLimitedForEachKind(t *testing.T) {
 	trace.addCandidate(Candidate{Kind: "listener"})
 	expect(t, "listed and omitted", []int{len(trace.Candidates), trace.MoreCandidates}, []int{maxCandidates + 1, 2})
 }
+
+func TestLongerDomainOfALowerKindDoesNotTakePrecedence(t *testing.T) {
+	t.Parallel()
+	config := &ir.RouteConfig{VirtualHosts: []*ir.VirtualHost{{Name: "suffix", Domains: []string{"*.test"}}, {Name: "prefix", Domains: []string{"shop.tes*"}}}}
+	expect(t, "virtual host", pickVirtualHost(config, "shop.test", &Trace{}).Name, "suffix")
+}
+
+func TestEmptyQueryHasNoParameter(t *testing.T) {
+	t.Parallel()
+	expect(t, "values", received(t, &ir.HTTPChain{}, "http://a.test/?").query(""), nil)
+}
+
+func TestRequestWithoutAnIDGetsOne(t *testing.T) {
+	t.Parallel()
+	present := prefixMatch("/", ir.ValueMatch{Name: "x-request-id", Kind: ir.ValuePresent})
+	expect(t, "mismatch", mismatch(&present, received(t, &ir.HTTPChain{}, "http://a.test/")), "")
+}

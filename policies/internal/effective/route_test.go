@@ -308,3 +308,46 @@ func TestLargeValuesBecomeSharedPlaceholders(t *testing.T) {
 	parts.entries(map[string]string{"a": large})
 	expect(t, "parts of the large list and map", len(parts), 2)
 }
+
+func TestAllowListKeepsItsPlaceholderOnlyWithoutOtherRanges(t *testing.T) {
+	t.Parallel()
+	none, office := ir.AddressRange{Prefix: "0.0.0.0", Bits: 32}, ir.AddressRange{Prefix: "192.0.2.0", Bits: 24}
+	for want, allow := range map[string][]ir.AddressRange{"0.0.0.0/32": {none}, "192.0.2.0/24": {none, office}} {
+		expect(t, want, ipRules([]*ir.AddressRules{{Allow: allow}}, false).Allow, []string{want})
+	}
+}
+
+func TestOnlyKnownRequestHeadersInstructTheRouter(t *testing.T) {
+	t.Parallel()
+	header := func(name, value string) ir.HeaderChanges {
+		return ir.HeaderChanges{Add: []ir.HeaderValue{{Name: name, Value: value}}}
+	}
+	r := forward("/")
+	r.Forward.Retry = &ir.RetryPolicy{On: "5xx", PerTryTimeoutMillis: new(int64(5))}
+	r.RequestHeaders = header("x-envoy-other", "9")
+	r.ResponseHeaders = header("x-envoy-max-retries", "9")
+	got := described(mapping, r)
+	expect(t, "retries", got.Retries, &Retries{Attempts: 1, On: []string{"5xx"}, PerTryTimeout: new(int64(5))})
+	expect(t, "source field", got.HeaderChanges[0].Field, "spec.add_request_headers.x-envoy-other")
+}
+
+func TestShadowMappingOwnsOnlyItsMirror(t *testing.T) {
+	t.Parallel()
+	other := ir.Origin{Name: "other"}
+	live := forward("/")
+	live.Forward.Mirrors = []ir.Mirror{{Cluster: "copy", Origins: []ir.Origin{other}}}
+	for name, c := range map[string]struct {
+		own, other []*ir.RouteFragment
+		want       int
+	}{
+		"mirror of a shadow":        {[]*ir.RouteFragment{{Route: live}}, []*ir.RouteFragment{{Route: live, Shadow: true}}, 0},
+		"mirror of a live route":    {[]*ir.RouteFragment{{Route: live}}, []*ir.RouteFragment{{Route: live}}, 1},
+		"mirror of a policy":        {[]*ir.RouteFragment{{Route: live}}, nil, 1},
+		"shadow and another mirror": {[]*ir.RouteFragment{{Route: live, Shadow: true}}, nil, 0},
+		"route of a Wasm module":    {nil, nil, 1},
+	} {
+		b := builderOf(mapping, &ir.Fragments{Routes: c.own}, program())
+		b.SetFragments(other, &ir.Fragments{Routes: c.other})
+		expect(t, name, len(b.ownPart(live).Forward.Mirrors), c.want)
+	}
+}

@@ -110,3 +110,28 @@ func TestOnlyGatewayRoutesHaveCopiesThatCloseAlone(t *testing.T) {
 		expect(t, name, slices.ContainsFunc(inputs, func(in Input) bool { return in.Copies != nil }), c.want)
 	}
 }
+
+func TestTrackerFollowsChangesOutsideTheRoutes(t *testing.T) {
+	t.Parallel()
+	tracker, p := NewTracker(), program(virtualHostOf("*", forward("/")))
+	listener := ir.Origin{Name: "l"}
+	p.Listeners[0].Origins = []ir.Origin{listener}
+	for _, model := range []ir.SecurityModel{ir.SecurityXFP, ir.SecuritySecure} {
+		tracker.SetFragments(listener, &ir.Fragments{Listeners: []*ir.ListenerFragment{{Security: model}}})
+		expect(t, "clear text with "+string(model), onlyRoute(t, tracker, p).Cleartext, model != ir.SecuritySecure)
+	}
+	next := *p
+	next.RouteConfigs = []*ir.RouteConfig{{Name: "r", VirtualHosts: p.RouteConfigs[0].VirtualHosts, IgnorePort: true}, {Name: "s"}}
+	changed, _ := tracker.Update(&next)
+	expect(t, "changed by ignoring the port", changed[mapping.Ref], true)
+}
+
+func TestDomainKeepsItsNewVirtualHost(t *testing.T) {
+	t.Parallel()
+	tracker := NewTracker()
+	tracker.Update(program(&ir.VirtualHost{Name: "old", Domains: []string{"a.test"}}))
+	tracker.Update(program(&ir.VirtualHost{Name: "new", Domains: []string{"a.test"}}))
+	expect(t, "virtual host", tracker.configs["r"].domains["a.test"].node.Name, "new")
+	tracker.Update(program())
+	expect(t, "domains without a virtual host", len(tracker.configs["r"].domains), 0)
+}
