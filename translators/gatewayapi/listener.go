@@ -257,7 +257,7 @@ func (t *translation) terminateTLS(g *gatewayPlan, s *section, f *ir.SectionFrag
 		return
 	case mode != gw.TLSModeTerminate:
 		message := fmt.Sprintf("mode %q cannot be used with protocol %s", mode, spec.Protocol)
-		t.rejectListener(s, gw.ListenerReasonUnsupportedValue, ".tls.mode", message, "Terminate")
+		t.rejectListener(s, gw.ListenerReasonUnsupportedValue, ".tls.mode", message, "use mode: Terminate")
 		return
 	}
 

@@ -178,7 +178,7 @@ func (t *translation) sessionPersistence(r *rule, from *gw.SessionPersistence) {
 			t.rejectValue(e, codeValue, path+".absoluteTimeout", "a permanent cookie needs a duration of at least 1s", "use a value such as 1h")
 		}
 	} else if from.AbsoluteTimeout != nil {
-		t.ignored(path+".absoluteTimeout", "Envoy limits only the lifetime of a permanent cookie", "set cookieConfig.lifetimeType: Permanent")
+		t.ignored(path+".absoluteTimeout", "Envoy limits only the lifetime of a permanent cookie", "use type: Cookie with cookieConfig.lifetimeType: Permanent")
 	}
 	weightsOverrideSession := session.Header != "" || slices.ContainsFunc(r.branches, r.needsOwnRoute)
 	if len(r.branches) > 1 && weightsOverrideSession {

@@ -125,7 +125,7 @@ func (t *translation) caSecret(b *caBundle) (*ir.Secret, error) {
 // caCertificates reads the CA certificates in the key ca.crt of a ConfigMap or Secret. reason is empty if they are usable.
 func (t *translation) caCertificates(path string, from *snapshot.Object, to snapshot.Ref) (pem []byte, reason, why string) {
 	if kind := to.GroupKind(); kind != snapshot.KindConfigMap && kind != snapshot.KindSecret {
-		return nil, string(gw.ListenerReasonInvalidCACertificateKind), fmt.Sprintf("CA certificates must be in a ConfigMap, not in a %s", kind)
+		return nil, string(gw.ListenerReasonInvalidCACertificateKind), fmt.Sprintf("CA certificates must be in a ConfigMap or Secret, not in a %s", kind)
 	}
 	if !granted(t.view, from, to) {
 		return nil, string(gw.ListenerReasonRefNotPermitted), notGranted(from, to.Namespace, to.String())
