@@ -57,7 +57,8 @@ var (
 	codeHostSelector = snapshot.Invalid.Code("CH-HOST-002", "Unsupported Host selector",
 		"Only matchLabels is supported. The Host fails closed, because ignoring the selector would attach unintended routes.", "Use matchLabels.")
 	codeHostContext = snapshot.Unresolved.Code("CH-HOST-004", "A Host and its TLSContext do not match",
-		"The TLSContext lists other hosts or another secret.", "Use the same Secret in both, and add the Host's hostname to hosts.")
+		"The TLSContext lists other hosts or another secret, or it requires client certificates for a name that no Host serves with it.",
+		"Use the same Secret in both, and add the Host's hostname to hosts.")
 	codeHostNoEffect = snapshot.Notice.Code("CH-HOST-005", "A Host's field has no effect",
 		"The field is accepted but ignored.", "Remove the field, or do not rely on it.")
 	codeHostDefault = snapshot.Notice.Code("CH-HOST-006", "No Host exists, so all hostnames are served",

@@ -70,15 +70,11 @@ func (l *translation) unusedClientCheck(spec *api.TLSContextSpec) {
 	if spec.CertRequired == nil || !*spec.CertRequired || len(spec.Hosts) == 0 {
 		return
 	}
-	for _, name := range spec.Hosts {
-		for _, o := range withServerName(l.v, api.KindTCPMapping, name) {
-			if s, ok := o.Spec.(*api.TCPMappingSpec); ok && strings.EqualFold(name, s.Host) {
-				return
-			}
-		}
-	}
 	isUsed, closed := l.isContextOfHost(), false
 	for _, name := range spec.Hosts {
+		if l.hasTCPMapping(name) {
+			continue
+		}
 		host, _ := l.guardedHost(strings.ToLower(name))
 		// Closing a wildcard would also close the Hosts below it that use this TLSContext.
 		coversUsers := isUsed && strings.Contains(host, "*")
@@ -92,9 +88,18 @@ func (l *translation) unusedClientCheck(spec *api.TLSContextSpec) {
 	if closed {
 		// The Host may be applied next, so the webhook must not reject the TLSContext.
 		l.report(snapshot.Error, codeHostContext, "spec.cert_required", "client certificates cannot be verified without a Host, so the listed hosts get status 503", help)
-	} else if !isUsed {
+	} else if !isUsed && !slices.ContainsFunc(spec.Hosts, l.hasTCPMapping) {
 		l.warn(codeTLSNoEffect, "spec.cert_required", "has no effect: no Host or TCPMapping uses this TLSContext", help)
 	}
+}
+
+func (l *translation) hasTCPMapping(name string) bool {
+	for _, o := range withServerName(l.v, api.KindTCPMapping, name) {
+		if s, ok := o.Spec.(*api.TCPMappingSpec); ok && strings.EqualFold(name, s.Host) {
+			return true
+		}
+	}
+	return false
 }
 
 func (l *translation) isContextOfHost() bool {
