@@ -21,6 +21,8 @@ var codeDoubtfulReplacement = snapshot.Notice.Code("CH-ATTACH-101", "Another gat
 type replacement struct {
 	from  layer
 	guard ir.PolicyGuard
+	// isSkipped is set if the route is exempt from the guard.
+	isSkipped bool
 }
 
 // isInherited reports whether the policy reaches the route through its Gateway, listener or Host, or through a selector.
@@ -69,7 +71,7 @@ func replacementsOf(foreign layer, layers []layer) (found []replacement) {
 			case foreign.level > levelListener && route.skips(l, g):
 				// A skipped guard still replaces a policy of the route's parent, because the exemption is deliberate.
 			default:
-				found = append(found, replacement{l, g})
+				found = append(found, replacement{l, g, route.skips(l, g)})
 			}
 		}
 	}
@@ -103,8 +105,10 @@ func (p *pass) reportReplacement(foreign *ir.RoutePolicy, found []replacement, r
 		return nil
 	}
 	best, doubt := found[0], "is served without a login"
-	if i := slices.IndexFunc(found, func(r replacement) bool { return !dropsLogin(r) }); i >= 0 {
+	if i := slices.IndexFunc(found, func(r replacement) bool { return !dropsLogin(r) && !r.isSkipped }); i >= 0 {
 		best, doubt = found[i], "is served with an inherited guard"
+	} else if best.isSkipped {
+		doubt = "skips its inherited guard"
 	}
 	message := fmt.Sprintf("%s %s: spec.%s of %s replaces %s", route, doubt, best.guard.Name, best.from.Origin.Ref, targets.ReportedRef(foreign.Origin))
 	return []snapshot.Diagnostic{o.About(snapshot.Warning, codeDoubtfulReplacement, "", message,

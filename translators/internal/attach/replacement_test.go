@@ -57,7 +57,7 @@ func TestGuardsThatReplaceAnotherGatewaysPolicy(t *testing.T) {
 		"an inherited deny list":           {layers: []layer{parent(denyGuard), login}, closed: true},
 		"a deny list in place of rules":    {layers: []layer{parent(denyGuard), rules}, warning: inherited + "spec.ipDeny" + replaces},
 		"a skipped guard":                  {layers: []layer{optionalLayer(parent(passwordGuard)), login, exemption}, closed: true},
-		"a skipped guard of the parent":    {layers: []layer{parentLogin, optionalLayer(parent(passwordGuard)), exemption}, warning: inherited + "spec.basicAuth" + replaces},
+		"a skipped guard of the parent":    {layers: []layer{parentLogin, optionalLayer(parent(passwordGuard)), exemption}, warning: "HTTPRoute/app/r skips its inherited guard: spec.basicAuth" + replaces},
 		"its translation":                  {layers: []layer{parent(passwordGuard), login, generatedFrom(login.Origin, layerWith(levelRoute, "generated"))}},
 		"a translation with its own guard": {layers: []layer{login, generatedFrom(login.Origin, own(passwordGuard))}},
 		"another policy's translation":     {layers: []layer{login, generatedFrom(otherSource, own(passwordGuard))}, closed: true},
