@@ -33,7 +33,8 @@ func MeansAllowLists(key string) bool {
 // Unlike MeansAllowLists, that is enough only for a warning.
 func ResemblesAllowLists(key string) bool {
 	_, _, isOwn := splitOwnKey(key)
-	return isOwn && levenshtein.ComputeDistance(key, v1alpha1.AnnotationAllowLists) <= maxListsEdits
+	lacksSlash := strings.HasPrefix(key, "ch") && !strings.Contains(key, "/") // as in chancry.dev.allow-lists
+	return (isOwn || lacksSlash) && levenshtein.ComputeDistance(key, v1alpha1.AnnotationAllowLists) <= maxListsEdits
 }
 
 const maxListsEdits = 3

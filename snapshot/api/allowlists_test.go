@@ -30,3 +30,18 @@ func TestOnlyNearMisspellingsMeanAllowLists(t *testing.T) {
 		}
 	}
 }
+
+func TestKeysOfOtherProgramsDoNotResembleAllowLists(t *testing.T) {
+	t.Parallel()
+	for key, want := range map[string]bool{
+		"chancery.dev/allow-ips":  true,
+		"chancry.dev/alow-lsts":   true,
+		"chancry.dev.allow-lists": true,
+		"chancery.dev/deny-lists": false,
+		"channel.dev/allow-lists": false,
+	} {
+		if got := ResemblesAllowLists(key); got != want {
+			t.Errorf("%s: got %t, want %t", key, got, want)
+		}
+	}
+}
