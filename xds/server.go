@@ -273,7 +273,8 @@ func (s *Server) newest() *publishedSet {
 	return s.current
 }
 
-// Register adds the aggregated discovery service to a gRPC server.
+// Register adds the aggregated discovery service to a gRPC server. Its interceptors and stats handlers must not keep a sent
+// message, because the buffers are reused.
 func (s *Server) Register(g *grpc.Server) {
 	discovery.RegisterAggregatedDiscoveryServiceServer(g, s)
 }
