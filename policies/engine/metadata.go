@@ -220,7 +220,7 @@ func (m *Meta) validateParameters(text []byte) (path, message string) {
 		if violation, ok := f.(map[string]any); ok {
 			field, _ := violation["field"].(string)
 			text, _ := violation["desc"].(string)
-			if field != "" && field != "(root)" {
+			if field != "" && !strings.EqualFold(field, "(root)") {
 				path = "." + field
 			}
 			return path, text

@@ -249,7 +249,7 @@ const maxMillis = 1e14
 
 func (l *translation) checkMillis(path string, m *api.Milliseconds) bool {
 	if *m < 0 || *m > maxMillis {
-		l.fail(codeClusterLimit, path, fmt.Sprintf("%d is not a valid duration", *m), "use a number of milliseconds, 0 or more")
+		l.fail(codeClusterLimit, path, fmt.Sprintf("%d is not a valid duration", *m), "use a number of milliseconds from 0 to 10^14")
 		return false
 	}
 	return true

@@ -257,7 +257,7 @@ func (l *translation) match(p *networking.HTTPIngressPath, d *emissary.Derived) 
 		return spec
 	}
 	if why != "" {
-		l.fail(codePath, d.At+".path", fmt.Sprintf("%q %s", spec.Prefix, why), "write an absolute path without query")
+		l.fail(codePath, d.At+".path", fmt.Sprintf("%q %s", spec.Prefix, why), "write an absolute path without a query, fragment or dot segment, and percent-encode other characters")
 		return nil
 	}
 	if pattern {
