@@ -167,7 +167,7 @@ type concurrentWidgets struct{ widgets }
 
 func (concurrentWidgets) Concurrent() bool { return true }
 
-func TestOnlyAConcurrentFrontEndWithoutAnAttacherRunsInParallel(t *testing.T) {
+func TestTranslationIsSequentialForAPlainFrontEndOrWithAnAttacher(t *testing.T) {
 	t.Parallel()
 	var c *Compiler
 	var objects []*snapshot.Object

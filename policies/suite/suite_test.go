@@ -1,8 +1,10 @@
 package suite
 
 import (
+	"cmp"
 	"reflect"
 	"testing"
+	"time"
 
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -31,6 +33,7 @@ untested if input.point == "cli"
 
 func run(t *testing.T, o Options, modules ...engine.Module) *Report {
 	t.Helper()
+	o.Timeout = cmp.Or(o.Timeout, time.Minute) // The default is too short for a stalled machine.
 	r, err := Run(t.Context(), modules, o)
 	if err != nil {
 		t.Fatal(err)

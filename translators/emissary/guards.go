@@ -87,7 +87,7 @@ func (l *translation) unusedClientCheck(spec *api.TLSContextSpec) {
 	const help = "refer to this TLSContext in the tlsContext of a Host"
 	if closed {
 		// The Host may be applied next, so the webhook must not reject the TLSContext.
-		l.report(snapshot.Error, codeHostContext, "spec.cert_required", "client certificates cannot be verified without a Host, so the listed hosts get status 503", help)
+		l.report(snapshot.Error, codeHostContext, "spec.cert_required", "client certificates cannot be verified without a Host, so the listed hosts without a TCPMapping get status 503", help)
 	} else if !isUsed && !slices.ContainsFunc(spec.Hosts, l.hasTCPMapping) {
 		l.warn(codeTLSNoEffect, "spec.cert_required", "has no effect: no Host or TCPMapping uses this TLSContext", help)
 	}

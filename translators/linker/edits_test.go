@@ -261,7 +261,7 @@ func TestBootstrapComesFromTheFirstObjectThatHasOne(t *testing.T) {
 	t.Parallel()
 	l, first := New(), &ir.Fragments{Bootstrap: &ir.Bootstrap{NodeID: "b"}}
 	changes := []Change{{Ref: source("Module", "gw/a").Ref, New: &ir.Fragments{}}, {Ref: source("Module", "gw/b").Ref, New: first}}
-	for i := range 30 { // Map iteration then rarely starts with the first.
+	for i := range 30 { // With many objects, a linker that depends on map order fails this test.
 		changes = append(changes, Change{Ref: source("Module", fmt.Sprint("gw/c", i)).Ref, New: &ir.Fragments{Bootstrap: &ir.Bootstrap{NodeID: "c"}}})
 	}
 	expect(t, l.Link(changes).Program.Bootstrap, first.Bootstrap)

@@ -31,7 +31,7 @@ func TestRuleThatOnlyAddsHeadersGetsTheGuardsOfItsOriginal(t *testing.T) {
 		"a trailing slash":     {admin, "matches: [{path: {value: /admin/}, " + header + "}], " + canary, nil, "basicAuth localRateLimit"},
 		"no matches":           {both, "matches: [{" + header + "}], " + canary, nil, "basicAuth localRateLimit"},
 		"a copied auth filter": {auth + admin, auth + testers + canary, nil, "basicAuth localRateLimit"},
-		"its own rate limit":   {admin, testers + canary, []*ir.Feature{limitGuard}, "basicAuth localRateLimit"},
+		"its own rate limit":   {admin, testers + canary, []*ir.Feature{limitGuard}, "basicAuth localRateLimit"}, // A limit is no guard of its own.
 		"its own guard":        {admin, testers + canary, []*ir.Feature{allowGuard}, "ipAllow"},
 		"its own auth filter":  {admin, auth + testers + canary, nil, ""},
 		"both backends":        {admin, testers + both, nil, ""},
