@@ -84,7 +84,7 @@ func TestRoutesThatGetTheResponseOfAPolicy(t *testing.T) {
 		want   bool
 	}{
 		"a backend":                   {backend, levelRoute, 503, true},
-		"a rule without a backend":           {responding(backend, ir.DirectResponse{Status: 500, Reason: ir.ReasonNoBackend}), levelRoute, 503, true},
+		"a rule without a backend":    {responding(backend, ir.DirectResponse{Status: 500, Reason: ir.ReasonNoBackend}), levelRoute, 503, true},
 		"a closed route":              {backend.Closed(503, false), levelRoute, 200, false},
 		"a challenge":                 {forwarding(ir.PathExact, challengePath, httpRef), levelRoute, 503, false},
 		"the diagnostics route":       {forwarding(ir.PathPrefix, "/", refTo(v3alpha1.KindModule, "ambassador")), levelHost, 503, false},
