@@ -203,6 +203,5 @@ func (c *Compiler) Compile(s *snapshot.Snapshot) *Result {
 // The evaluator calls it before each further round for a snapshot.
 func (c *Compiler) Refuse(texts map[*ir.Unit]string) {
 	c.repeated = true
-	c.extensionState.accepted = nil
 	c.emitter.Refuse(texts)
 }

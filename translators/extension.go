@@ -134,8 +134,6 @@ type extensionState struct {
 	attacher  Attacher
 	stale     []snapshot.Ref                // the objects that the attacher wants translated again
 	needs     map[*ir.Resource]*cachedNeeds // the dependencies of resources
-	// accepted is set if the last compile rejected none of the extension's resources.
-	accepted *clusterInputs
 	// unguarded are the source objects whose generated RoutePolicy could not be added. closer closes their routes.
 	unguarded map[snapshot.Ref]bool
 	closer    ir.Rewriter[struct{}]
@@ -159,17 +157,17 @@ func (e *extensionState) needsOf(r *ir.Resource) *envoy.Needs {
 	return n.Needs
 }
 
-// sweep evicts the cache entries that were not used since the last sweep, except for the resources of skippedType.
-func (e *extensionState) sweep(skippedType string) {
+// sweep evicts the cache entries that were not used since the last sweep.
+func (e *extensionState) sweep() {
 	for r, w := range e.rewritten {
-		if !w.used && r.Type != skippedType {
+		if !w.used {
 			delete(e.rewritten, r)
 		}
 		w.used = false
 	}
 	maps.DeleteFunc(e.configs, func(_ string, c patchedConfig) bool { return e.rewritten[c.changed] == nil })
 	for r, n := range e.needs {
-		if !n.used && r.Type != skippedType {
+		if !n.used {
 			delete(e.needs, r)
 		}
 		n.used = false
@@ -218,7 +216,7 @@ func (c *Compiler) wasmIR(x *compilation) { x.update(x.extension.Link(x.Admitted
 
 func (c *Compiler) wasmXDS(x *compilation) {
 	emitted := x.output.Resources
-	x.report(c.rewrite(x.extension, x.Admitted, x.Program, &x.output))
+	x.report(c.rewrite(x.extension, x.Admitted, &x.output))
 	x.output.Resources = c.emitter.MergeChains(x.output.Resources)
 	c.addKeys(x, emitted) // last, so that no Wasm module receives them
 }
@@ -311,10 +309,8 @@ func (c *Compiler) extensionEdits(now map[snapshot.Ref]*ir.Fragments) []linker.C
 }
 
 // rewrite lets the extension modify the resources, replaces the rejected ones, and queues the new ones for validation.
-func (c *Compiler) rewrite(x Extension, s *snapshot.Snapshot, p *ir.Program, out *envoy.Output) []snapshot.Diagnostic {
+func (c *Compiler) rewrite(x Extension, s *snapshot.Snapshot, out *envoy.Output) []snapshot.Diagnostic {
 	e := &c.extensionState
-	lastAccepted := e.accepted
-	e.accepted = nil
 	set, diagnostics := x.Emit(s, out.Resources)
 	if sameSet(set, out.Resources) && len(e.rewritten) == 0 {
 		return diagnostics
@@ -324,15 +320,10 @@ func (c *Compiler) rewrite(x Extension, s *snapshot.Snapshot, p *ir.Program, out
 		final[url] = slices.Clone(rs)
 	}
 	diagnostics = append(diagnostics, c.restoreReferenced(x, out.Resources, final)...)
-	inputs := clusterInputsOf(final, out.Resources, p)
-	hasFallbacks, skippedType := false, ""
+	hasFallbacks := false
 	for _, url := range writableTypes {
 		if slices.Equal(final[url], out.Resources[url]) {
 			continue // so that a patch of one type costs nothing for each resource of the others
-		}
-		if url == ir.TypeCluster && !hasFallbacks && inputs.equal(lastAccepted) {
-			skippedType = url
-			continue
 		}
 		isFullyClosed := map[*ir.Resource]bool{}
 		unsubmitted := map[*ir.Resource]*rewrittenResource{}
@@ -390,10 +381,8 @@ func (c *Compiler) rewrite(x Extension, s *snapshot.Snapshot, p *ir.Program, out
 	}
 	if hasFallbacks { // A fallback may refer to a removed resource.
 		diagnostics = append(diagnostics, c.restoreReferenced(x, out.Resources, final)...)
-	} else {
-		e.accepted = inputs
 	}
-	e.sweep(skippedType)
+	e.sweep()
 	out.Resources = final
 	return diagnostics
 }
@@ -439,9 +428,6 @@ func (c *Compiler) restoreReferenced(x Extension, before, now ir.ResourceSet) (d
 
 // hasAllNames reports whether each of the wanted resources has a namesake in the list. Both are sorted by name.
 func hasAllNames(list, wanted []*ir.Resource) bool {
-	if slices.Equal(list, wanted) {
-		return true // without reading each name
-	}
 	for _, r := range wanted {
 		for len(list) > 0 && list[0].Name != r.Name {
 			list = list[1:]

@@ -130,10 +130,6 @@ func TestAcceptedClustersAreCheckedAgainWhenTheirInputsChange(t *testing.T) {
 			if rewritten := compiler.extensionState.rewritten; len(rewritten) != 2 {
 				t.Errorf("a compile without a change keeps the state of %d clusters, want 2", len(rewritten))
 			}
-			clear(compiler.extensionState.needs)
-			if compiler.Compile(snapshot.Empty()); len(compiler.extensionState.needs) != 0 {
-				t.Error("unchanged clusters were checked again")
-			}
 			c.change(compiler, a, first)
 			r := compiler.Compile(snapshot.Empty())
 			if !slices.Equal(a.refused, c.refused) || len(r.Changed) != 0 {
