@@ -7,6 +7,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestEmptyMatchNamesTheKeyThatExcludesEverything(t *testing.T) {
@@ -59,17 +60,17 @@ func TestEmptyMatchNamesTheKeyThatExcludesEverything(t *testing.T) {
 		return strings.TrimPrefix(d.Message, "the policy matches no object: ") + " (" + d.Help + ")"
 	}
 	for name, c := range rows {
-		expectValue(t, name, noteOn(name), c.want)
+		testenv.Same(t, name, noteOn(name), c.want)
 	}
-	expectValue(t, "broken policy", noteOn("broken"), "")
-	expectValue(t, "tenant with objects", noteOn("retail/own"), "")
-	expectValue(t, "tenant without objects", noteOn("idle/own"), nothing)
-	expectValue(t, "policies for an assumed object", len(in.Verdict(assumed.Ref).Asked), 0)
+	testenv.Same(t, "broken policy", noteOn("broken"), "")
+	testenv.Same(t, "tenant with objects", noteOn("retail/own"), "")
+	testenv.Same(t, "tenant without objects", noteOn("idle/own"), nothing)
+	testenv.Same(t, "policies for an assumed object", len(in.Verdict(assumed.Ref).Asked), 0)
 	var decided []*policies.Verdict
 	for v := range in.Decisions() {
 		decided = append(decided, v)
 	}
-	expectValue(t, "decisions without the assumed object", len(decided), 7)
+	testenv.Same(t, "decisions without the assumed object", len(decided), 7)
 	for range in.Decisions() {
 		break // The runtime panics if the iterator continues.
 	}
@@ -112,11 +113,11 @@ func TestWhySkippedNamesTheFirstReason(t *testing.T) {
 		"outside the tenant": {"shop/own", ofBank, false, "it applies only to tenant shop"},
 	} {
 		p := in.policy(c.policy)
-		expectValue(t, name, in.WhySkipped(p, c.object), c.reason)
-		expectValue(t, name+", may match", in.MayMatch(p, c.object), c.mayMatch)
+		testenv.Same(t, name, in.WhySkipped(p, c.object), c.reason)
+		testenv.Same(t, name+", may match", in.MayMatch(p, c.object), c.mayMatch)
 	}
 	for id, want := range map[string]bool{"routes": true, "broken": false, "webhook": false} {
-		expectValue(t, "evaluates "+id, in.Evaluates(in.policy(id)), want)
+		testenv.Same(t, "evaluates "+id, in.Evaluates(in.policy(id)), want)
 	}
-	expectList(t, in.Skipped(route), "routes", "shop/own", "broken")
+	testenv.EqualLines(t, in.Skipped(route), "routes", "shop/own", "broken")
 }

@@ -8,20 +8,21 @@ import (
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestAdmitterWithoutPoliciesReportsNothingAboutAnObject(t *testing.T) {
 	t.Parallel()
 	a, o := admitter(nil), objectOf(t, routeWith("shop/x", ""))
-	expectValue(t, "verdict", a.Verdict(o.Ref), nil)
-	expectValue(t, "skipped policies", len(a.Skipped(o)), 0)
-	expectValue(t, "violations", len(a.Violations(o.Ref, "p")), 0)
-	expectValue(t, "merges", len(a.MergesOf(o.Ref)), 0)
-	expectValue(t, "reads", len(a.Reads(o.Ref)), 0)
-	expectValue(t, "replays", len(a.Replays(t.Context(), o.Ref)), 0)
-	expectValue(t, "unchecked", len(a.Unchecked()), 0)
-	expectValue(t, "owner", a.TenantOwner("shop"), "")
-	expectValue(t, "an object without a namespace is the platform's", a.Platform(""), true)
+	testenv.Same(t, "verdict", a.Verdict(o.Ref), nil)
+	testenv.Same(t, "skipped policies", len(a.Skipped(o)), 0)
+	testenv.Same(t, "violations", len(a.Violations(o.Ref, "p")), 0)
+	testenv.Same(t, "merges", len(a.MergesOf(o.Ref)), 0)
+	testenv.Same(t, "reads", len(a.Reads(o.Ref)), 0)
+	testenv.Same(t, "replays", len(a.Replays(t.Context(), o.Ref)), 0)
+	testenv.Same(t, "unchecked", len(a.Unchecked()), 0)
+	testenv.Same(t, "owner", a.TenantOwner("shop"), "")
+	testenv.Same(t, "an object without a namespace is the platform's", a.Platform(""), true)
 }
 
 func TestAuditReportsAnObjectAtEveryStage(t *testing.T) {
@@ -32,19 +33,19 @@ func TestAuditReportsAnObjectAtEveryStage(t *testing.T) {
 		regoPolicy("platform/routes", "route", `deny contains "no" if data.chancery.index.services["shop/web"]`, "match: {namespaces: [shop]}")+
 		mergePolicy("oldest", onlyOldest, "match: {kinds: [HTTPRoute]}")+mergePolicy("broken", "x", ""))
 	route := in.object("HTTPRoute/shop/x")
-	expectList(t, in.Verdict(route.Ref).Asked, "objects", "oldest", "routes")
-	expectValue(t, "violations of the route policy", fmt.Sprint(in.Violations(route.Ref, "routes")), "[{[shop.test] / <nil>}]")
-	expectValue(t, "reads", fmt.Sprint(in.Reads(route.Ref)), "[{services shop/web}]")
-	expectValue(t, "merges", len(in.MergesOf(route.Ref)), 1)
+	testenv.EqualLines(t, in.Verdict(route.Ref).Asked, "objects", "oldest", "routes")
+	testenv.Same(t, "violations of the route policy", fmt.Sprint(in.Violations(route.Ref, "routes")), "[{[shop.test] / <nil>}]")
+	testenv.Same(t, "reads", fmt.Sprint(in.Reads(route.Ref)), "[{services shop/web}]")
+	testenv.Same(t, "merges", len(in.MergesOf(route.Ref)), 1)
 	var replayed []string
 	for _, r := range in.Replays(t.Context(), route.Ref) {
 		replayed = append(replayed, fmt.Sprint(r.Policy, r.Rules))
 	}
-	expectList(t, slices.Compact(replayed), "routes[deny]", "objects[deny]", "oldest[resolve]")
-	expectList(t, in.Skipped(objectOf(t, routeWith("shop/absent", ""))), "objects", "routes")
-	expectList(t, in.Skipped(&snapshot.Object{Ref: snapshot.Ref{Kind: "Secret", Namespace: "shop", Name: "a"}}))
-	expectValue(t, "owner of a tenant", in.TenantOwner("shop"), "o")
-	expectValue(t, "owner without a Tenant", in.TenantOwner("bank"), "")
+	testenv.EqualLines(t, slices.Compact(replayed), "routes[deny]", "objects[deny]", "oldest[resolve]")
+	testenv.EqualLines(t, in.Skipped(objectOf(t, routeWith("shop/absent", ""))), "objects", "routes")
+	testenv.EqualLines(t, in.Skipped(&snapshot.Object{Ref: snapshot.Ref{Kind: "Secret", Namespace: "shop", Name: "a"}}))
+	testenv.Same(t, "owner of a tenant", in.TenantOwner("shop"), "o")
+	testenv.Same(t, "owner without a Tenant", in.TenantOwner("bank"), "")
 }
 
 func TestMutateUsesTheGivenVersion(t *testing.T) {
@@ -57,9 +58,9 @@ func TestMutateUsesTheGivenVersion(t *testing.T) {
 		doc("v1", "ConfigMap", "shop/new", ""):                       "none",
 		doc(ownV1, "Policy", "shop/p", "library: require_auth"):      "",
 	} {
-		expectValue(t, manifest, in.Mutate(objectOf(t, manifest)).Labels["to"], want)
+		testenv.Same(t, manifest, in.Mutate(objectOf(t, manifest)).Labels["to"], want)
 	}
-	expectValue(t, "changes", len(in.Changes(in.object("ConfigMap/shop/a").Ref)), 1)
+	testenv.Same(t, "changes", len(in.Changes(in.object("ConfigMap/shop/a").Ref)), 1)
 }
 
 func TestOnDenyReportIsAnErrorOnlyWhereItCanBlockAChange(t *testing.T) {
@@ -68,7 +69,7 @@ func TestOnDenyReportIsAnErrorOnlyWhereItCanBlockAChange(t *testing.T) {
 		t.Run(string(point), func(t *testing.T) {
 			in := install(t, policies.Options{Point: point}, clearTextPlatform+routeWith("shop/x", "")+regoPolicy("platform/p", "route", denyEverything, "onDeny: report"))
 			in.expect(want)
-			expectValue(t, "denied", in.Verdict(in.object("HTTPRoute/shop/x").Ref).Denied, point == api.PointCLI)
+			testenv.Same(t, "denied", in.Verdict(in.object("HTTPRoute/shop/x").Ref).Denied, point == api.PointCLI)
 		})
 	}
 }

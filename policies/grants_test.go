@@ -6,6 +6,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestGrantsKeepTheirPointerUntilTheyChange(t *testing.T) {
@@ -16,8 +17,8 @@ func TestGrantsKeepTheirPointerUntilTheyChange(t *testing.T) {
 	if first == nil || first.ClusterDomain != "example.test" {
 		t.Fatalf("got %+v, want the grants of the supplied Tenant", first)
 	}
-	expectValue(t, "same after a new Namespace", r.Read(snapshotOf(t, namespaceWith("blog", ""))) == first, true)
-	expectValue(t, "same after a new Tenant", r.Read(snapshotOf(t, doc(ownV1, "Tenant", "/blog", "owner: o, namespaces: [blog]"))) == first, false)
+	testenv.Same(t, "same after a new Namespace", r.Read(snapshotOf(t, namespaceWith("blog", ""))) == first, true)
+	testenv.Same(t, "same after a new Tenant", r.Read(snapshotOf(t, doc(ownV1, "Tenant", "/blog", "owner: o, namespaces: [blog]"))) == first, false)
 }
 
 func TestTenantWithAPlatformNamespaceIsReported(t *testing.T) {
@@ -50,7 +51,7 @@ func TestOnlyEntitledObjectsCompeteAcrossOwners(t *testing.T) {
 				objects[0].Parent = objectOf(t, service(c.carrier+"/carrier", ""))
 			}
 			_, found := policies.New(policies.Options{Tenancy: c.mode, Namespaces: []string{"platform"}}).Admit(snapshot.Empty().Derive(objects, nil, nil))
-			expectList(t, policyMessages(found), c.want...)
+			testenv.EqualLines(t, policyMessages(found), c.want...)
 		})
 	}
 }
@@ -67,8 +68,8 @@ func TestLostClaimEndsWithTheLastTenant(t *testing.T) {
 	// The exception keeps the Admitter active.
 	in := install(t, policies.Options{}, shopTenant+rootMapping("platform/a"+older, "")+rootMapping("shop/b"+newer, "")+waiver("p", "Mapping", "shop"))
 	loser := in.object("Mapping/shop/b").Ref
-	expectValue(t, "denied", in.Verdict(loser).Denied, true)
+	testenv.Same(t, "denied", in.Verdict(loser).Denied, true)
 	in.remove("Tenant/shop")
-	expectValue(t, "denied without the Tenant", in.Verdict(loser).Denied, false)
-	expectValue(t, "merges without the Tenant", len(in.MergesOf(loser)), 0)
+	testenv.Same(t, "denied without the Tenant", in.Verdict(loser).Denied, false)
+	testenv.Same(t, "merges without the Tenant", len(in.MergesOf(loser)), 0)
 }

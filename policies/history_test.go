@@ -7,6 +7,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 // keepsVersions denies a ConfigMap with the label ok: "no", and keeps its previous version.
@@ -50,7 +51,7 @@ func TestDeniedObjectKeepsOnlyItsOwnPreviousVersion(t *testing.T) {
 			if o := out.Get(denied.GroupKind(), "shop", "a"); o != nil {
 				got = o.Labels["ok"]
 			}
-			expectValue(t, "label of the served version", got, c.want)
+			testenv.Same(t, "label of the served version", got, c.want)
 		})
 	}
 }
@@ -60,9 +61,9 @@ func TestNewPolicyCanRemoveAKeptVersion(t *testing.T) {
 	in := install(t, policies.Options{}, keepsVersions+doc("v1", "ConfigMap", "shop/a, labels: {ok: 'yes'}", ""))
 	in.apply(doc("v1", "ConfigMap", "shop/a, labels: {ok: 'no'}", ""))
 	ref := in.object("ConfigMap/shop/a").Ref
-	expectValue(t, "kept", in.Verdict(ref).Form != nil, true)
+	testenv.Same(t, "kept", in.Verdict(ref).Form != nil, true)
 	in.apply(regoPolicy("platform/removes", "admission", `deny contains "no" if input.object.metadata.labels.ok == "yes"`, "match: {kinds: [ConfigMap]}"))
-	expectValue(t, "kept after a policy denies that version", in.Verdict(ref).Form != nil, false)
+	testenv.Same(t, "kept after a policy denies that version", in.Verdict(ref).Form != nil, false)
 }
 
 func TestInvalidTenantUsesTheVersionThatAnotherProcessAccepted(t *testing.T) {
@@ -86,7 +87,7 @@ func TestInvalidTenantUsesTheVersionThatAnotherProcessAccepted(t *testing.T) {
 			a.Admit(s)
 			history = &policies.History{Accepted: map[string]*snapshot.Object{invalid.Hash.String(): c.stored}}
 			_, found := a.Admit(s)
-			expectValue(t, "kept", slices.ContainsFunc(found, isKept), c.want)
+			testenv.Same(t, "kept", slices.ContainsFunc(found, isKept), c.want)
 		})
 	}
 }

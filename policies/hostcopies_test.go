@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/policies"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -36,7 +37,7 @@ func TestWildcardRouteClosesOnlyOnTheHostsThatCauseADenial(t *testing.T) {
 					}
 				}
 			}
-			expectList(t, closed, strings.Fields(c.closed)...)
+			testenv.EqualLines(t, closed, strings.Fields(c.closed)...)
 		})
 	}
 }

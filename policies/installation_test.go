@@ -12,6 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators"
 )
 
@@ -101,7 +102,7 @@ func (in *installation) policy(id string) *engine.Policy {
 // expect compares the diagnostics of policies, each as "severity number name: message", in alphabetical order.
 func (in *installation) expect(want ...string) {
 	in.t.Helper()
-	expectList(in.t, policyMessages(in.result.Diagnostics), want...)
+	testenv.EqualLines(in.t, policyMessages(in.result.Diagnostics), want...)
 }
 
 func policyMessages(diags []snapshot.Diagnostic) (out []string) {
@@ -112,20 +113,6 @@ func policyMessages(diags []snapshot.Diagnostic) (out []string) {
 	}
 	slices.Sort(out)
 	return out
-}
-
-func expectList(t *testing.T, got []string, want ...string) {
-	t.Helper()
-	if !slices.Equal(got, want) {
-		t.Errorf("got:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
-	}
-}
-
-func expectValue[T comparable](t *testing.T, subject string, got, want T) {
-	t.Helper()
-	if got != want {
-		t.Errorf("%s: got %v, want %v", subject, got, want)
-	}
 }
 
 // regoPolicy returns a Policy in the package chancery.ROOT.NAME. id is "namespace/name".

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestMutationNotesDescribeTheNetChange(t *testing.T) {
@@ -39,7 +40,7 @@ func TestMutationNotesDescribeTheNetChange(t *testing.T) {
 			for _, d := range found {
 				got = append(got, d.Message)
 			}
-			expectList(t, got, c.want...)
+			testenv.EqualLines(t, got, c.want...)
 		})
 	}
 }
@@ -64,7 +65,7 @@ func TestOptionsWithoutEffectAreReported(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, found := admitter(nil).Admit(snapshotOf(t, c.manifests))
-			expectValue(t, "diagnostics", strings.Join(policyMessages(found), "\n"), c.want)
+			testenv.Same(t, "diagnostics", strings.Join(policyMessages(found), "\n"), c.want)
 		})
 	}
 }
@@ -72,5 +73,5 @@ func TestOptionsWithoutEffectAreReported(t *testing.T) {
 func TestUnknownOnDenyInMetadataIsReported(t *testing.T) {
 	t.Parallel()
 	_, found := admitter(rules("p.rego", "# METADATA\n# custom: {onDeny: keep}\npackage chancery.route.p\n"+neverDenies)).Admit(snapshot.Empty())
-	expectList(t, policyMessages(found), `warning 037 : policy p: onDeny "keep" is not valid, so denied objects are removed`)
+	testenv.EqualLines(t, policyMessages(found), `warning 037 : policy p: onDeny "keep" is not valid, so denied objects are removed`)
 }

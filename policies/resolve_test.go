@@ -7,6 +7,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestResultOfAMergePolicyIsValidatedAgainstTheClaims(t *testing.T) {
@@ -34,7 +35,7 @@ func TestResultOfAMergePolicyIsValidatedAgainstTheClaims(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			_, found := admitter(nil).Admit(snapshotOf(t, mergePolicy("p", c.result, "match: {kinds: [Mapping]}, "+c.options)+
 				rootMapping("shop/a"+older, "")+rootMapping("shop/canary"+newer, ", weight: 10")+rootMapping("bank/b"+newer, "")))
-			expectList(t, policyMessages(found), c.want...)
+			testenv.EqualLines(t, policyMessages(found), c.want...)
 		})
 	}
 }
@@ -44,7 +45,7 @@ func TestLaterPolicyThatAbstainsIsNotOverruled(t *testing.T) {
 	const ofMappings = "match: {kinds: [Mapping]}"
 	_, found := admitter(nil).Admit(snapshotOf(t, mergePolicy("a", newestWins, ofMappings)+mergePolicy("b", `{"reject": []}`, ofMappings)+
 		rootMapping("shop/a"+older, "")+rootMapping("bank/b"+newer, "")))
-	expectList(t, policyMessages(found), "error 070 a: Mapping/bank/b takes precedence")
+	testenv.EqualLines(t, policyMessages(found), "error 070 a: Mapping/bank/b takes precedence")
 }
 
 func TestJoinOfRoutesKeepsWrittenTimeouts(t *testing.T) {
@@ -59,7 +60,7 @@ func TestJoinOfRoutesKeepsWrittenTimeouts(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			in := install(t, policies.Options{}, clearTextPlatform+routeWith("shop/a"+older, c.first)+routeWith("bank/b"+newer, c.second)+
 				mergePolicy("p", `{"fields": {"spec.timeout_ms": "`+c.strategy+`"}}`, "match: {kinds: [HTTPRoute]}"))
-			expectValue(t, "routes", forwarded(in.result), c.want)
+			testenv.Same(t, "routes", forwarded(in.result), c.want)
 		})
 	}
 }

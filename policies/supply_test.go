@@ -9,6 +9,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestSupplyIsRejectedOnlyForErrorsThatCanBlockObjects(t *testing.T) {
@@ -39,7 +40,7 @@ func TestSupplyIsRejectedOnlyForErrorsThatCanBlockObjects(t *testing.T) {
 		"invalid Secret grant":   {tenants("namespaces: [a], secrets: ['a/b/c']"), nil},
 		"overlapping Tenants":    {tenants("namespaces: [a]", "namespaces: [a]"), nil},
 	} {
-		t.Run(name, func(t *testing.T) { expectList(t, policyMessages(c.supply.Check()), c.want...) })
+		t.Run(name, func(t *testing.T) { testenv.EqualLines(t, policyMessages(c.supply.Check()), c.want...) })
 	}
 }
 
@@ -56,7 +57,7 @@ func TestSuppliedObjectHidesOnlyItsCopyFromTheSameFile(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, found := admitter(&policies.Supply{Objects: parse(t, c.supplied, policy)}).Admit(snapshot.Empty().Derive(parse(t, c.other, policy), nil, nil))
-			expectValue(t, "duplicate", slices.Contains(codes(found), "CH-POLICY-029"), c.isDuplicate)
+			testenv.Same(t, "duplicate", slices.Contains(codes(found), "CH-POLICY-029"), c.isDuplicate)
 		})
 	}
 }
@@ -81,7 +82,7 @@ func TestOnlyThePlatformCanEmbedATenant(t *testing.T) {
 		tenant, a := objectOf(t, shopTenant), admitter(nil)
 		tenant.Parent = objectOf(t, service(namespace+"/carrier", ""))
 		a.Admit(snapshot.Empty().Derive([]*snapshot.Object{tenant}, nil, nil))
-		expectValue(t, "carried in "+namespace, a.Tenant("shop"), want)
+		testenv.Same(t, "carried in "+namespace, a.Tenant("shop"), want)
 	}
 }
 

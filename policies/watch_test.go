@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/policies"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestWatchDetectsAChangeOfTheDataThatADecisionRead(t *testing.T) {
@@ -33,9 +34,9 @@ func TestWatchDetectsAChangeOfTheDataThatADecisionRead(t *testing.T) {
 			in := install(t, policies.Options{}, c.manifests+clearTextPlatform)
 			changed := in.Watch(in.object(objectOf(t, c.manifests).Ref.String()))
 			in.apply(c.edit)
-			expectValue(t, "changed", changed(), c.want)
+			testenv.Same(t, "changed", changed(), c.want)
 			// The edit must also reach the decisions.
-			expectList(t, policyMessages(in.result.Diagnostics), policyMessages(compiler(admitter(nil)).Compile(in.objects).Diagnostics)...)
+			testenv.EqualLines(t, policyMessages(in.result.Diagnostics), policyMessages(compiler(admitter(nil)).Compile(in.objects).Diagnostics)...)
 		})
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestMatchNeedsEveryCondition(t *testing.T) {
@@ -29,9 +30,9 @@ func TestMatchNeedsEveryCondition(t *testing.T) {
 		"other tenant":       {Match{Tenants: []string{"a"}}, "b", false},
 		"no tenant":          {Match{Tenants: []string{""}}, "", false},
 	} {
-		expect(t, name, c.match.Takes(o, c.tenant), c.want)
+		testenv.Equal(t, name, c.match.Takes(o, c.tenant), c.want)
 	}
-	expect(t, "no kinds", new(Match).TakesKind(o.GroupKind()), true)
+	testenv.Equal(t, "no kinds", new(Match).TakesKind(o.GroupKind()), true)
 }
 
 func TestNamespaceSelectorFollowsKubernetesWebhooks(t *testing.T) {
@@ -48,7 +49,7 @@ func TestNamespaceSelectorFollowsKubernetesWebhooks(t *testing.T) {
 		"cluster-scoped":  {snapshot.Object{Ref: snapshot.Ref{Kind: "GatewayClass", Name: "a"}}, nil, true},
 		"other Namespace": {snapshot.Object{Ref: snapshot.Ref{Kind: "Namespace", Name: "a"}}, nil, false},
 	} {
-		expect(t, name, m.TakesNamespace(&c.object, c.labels), c.want)
+		testenv.Equal(t, name, m.TakesNamespace(&c.object, c.labels), c.want)
 	}
 }
 
@@ -64,29 +65,29 @@ func TestEnforcementDependsOnThePoint(t *testing.T) {
 		"audit in the gateway":  {PointAudit, PointCompile, EnforceAudit},
 		"audit skips a webhook": {PointAudit, PointWebhook, ""},
 	} {
-		expect(t, name, (&PolicySpec{Enforcement: EnforceDeny, Points: []Point{c.listed}}).At(c.asked), c.want)
+		testenv.Equal(t, name, (&PolicySpec{Enforcement: EnforceDeny, Points: []Point{c.listed}}).At(c.asked), c.want)
 	}
 }
 
 func TestDeadlineMustBePositive(t *testing.T) {
 	t.Parallel()
 	for deadline, want := range map[string]time.Duration{"": DefaultDeadline, "0s": DefaultDeadline, "2s": 2 * time.Second} {
-		expect(t, deadline, (&PolicySpec{Deadline: deadline}).TimeLimit(), want)
+		testenv.Equal(t, deadline, (&PolicySpec{Deadline: deadline}).TimeLimit(), want)
 	}
 }
 
 func TestTargetHasAKindAndAScope(t *testing.T) {
 	t.Parallel()
 	target := Target{Kind: "Mapping", Name: "a"}
-	expect(t, "other kind", target.Is(snapshot.Ref{Kind: "Host", Name: "a"}), false)
-	expect(t, "whole object", target.Scope(), "")
+	testenv.Equal(t, "other kind", target.Is(snapshot.Ref{Kind: "Host", Name: "a"}), false)
+	testenv.Equal(t, "whole object", target.Scope(), "")
 	target.Hosts = &[]string{"a.test", "b.test"}
-	expect(t, "hosts", target.Scope(), "hosts a.test, b.test")
+	testenv.Equal(t, "hosts", target.Scope(), "hosts a.test, b.test")
 }
 
 func TestOnlyTenantsHaveNoNamespace(t *testing.T) {
 	t.Parallel()
-	expect(t, "kinds", ClusterScoped(), []string{"tenants"})
+	testenv.Equal(t, "kinds", ClusterScoped(), []string{"tenants"})
 }
 
 func TestCRDHasRequiredFieldsRulesAndDescriptions(t *testing.T) {
@@ -118,17 +119,17 @@ func TestCRDHasRequiredFieldsRulesAndDescriptions(t *testing.T) {
 		roots[crd.Spec.Names.Kind] = crd.Spec.Versions[0].Schema.OpenAPIV3Schema
 	}
 	spec := roots["Tenant"].Properties["spec"]
-	expect(t, "required fields", spec.Required, []string{"owner"})
-	expect(t, "rules for the name", len(roots["Tenant"].Rules), 1)
-	expect(t, "types", []string{spec.Properties["owner"].Type, spec.Properties["maxPolicies"].Type}, []string{"string", "integer"})
-	expect(t, "field has a description", spec.Properties["owner"].Description != "", true)
-	expect(t, "field of an item has a description", spec.Properties["paths"].Items.Properties["host"].Description != "", true)
-	expect(t, "empty properties, which the API server drops", strings.Contains(string(text), "properties: {}"), false)
+	testenv.Equal(t, "required fields", spec.Required, []string{"owner"})
+	testenv.Equal(t, "rules for the name", len(roots["Tenant"].Rules), 1)
+	testenv.Equal(t, "types", []string{spec.Properties["owner"].Type, spec.Properties["maxPolicies"].Type}, []string{"string", "integer"})
+	testenv.Equal(t, "field has a description", spec.Properties["owner"].Description != "", true)
+	testenv.Equal(t, "field of an item has a description", spec.Properties["paths"].Items.Properties["host"].Description != "", true)
+	testenv.Equal(t, "empty properties, which the API server drops", strings.Contains(string(text), "properties: {}"), false)
 }
 
 func TestGrantHasOnlySuffixWildcards(t *testing.T) {
 	t.Parallel()
 	for granted, want := range map[string]bool{"*.test": true, "*": false, "a.*": false} {
-		expect(t, granted, HostCovers(granted, "a.test"), want)
+		testenv.Equal(t, granted, HostCovers(granted, "a.test"), want)
 	}
 }

@@ -2,21 +2,14 @@ package api
 
 import (
 	"fmt"
-	"reflect"
 	"strings"
 	"testing"
 
 	"sigs.k8s.io/yaml"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
-
-func expect[T any](t *testing.T, name string, got, want T) {
-	t.Helper()
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("%s:\n got %#v\nwant %#v", name, got, want)
-	}
-}
 
 // objectOf returns an object of this package, whose spec is the inside of a YAML flow mapping.
 func objectOf(t *testing.T, kind, name, spec string) *snapshot.Object {
@@ -80,15 +73,15 @@ func TestInvalidFieldIsReported(t *testing.T) {
 	} {
 		for name, c := range rows {
 			found := readObjects(objectOf(t, kind, "x", c.spec)).Findings
-			expect(t, kind+" "+name, messages(found), c.want)
+			testenv.Equal(t, kind+" "+name, messages(found), c.want)
 			for _, d := range found {
-				expect(t, name+" is a field error", IsFieldError(d.Code), true)
+				testenv.Equal(t, name+" is a field error", IsFieldError(d.Code), true)
 			}
 		}
 	}
-	expect(t, "an overlap is a field error", IsFieldError(codeOverlap), false)
+	testenv.Equal(t, "an overlap is a field error", IsFieldError(codeOverlap), false)
 	dotted := objectOf(t, "Tenant", "a.b", tenant)
-	expect(t, "dot in a name", messages(readObjects(dotted).Findings), `metadata.name: "a.b" has a dot`)
+	testenv.Equal(t, "dot in a name", messages(readObjects(dotted).Findings), `metadata.name: "a.b" has a dot`)
 }
 
 func TestPolicyNeedsItsVersionAndASpec(t *testing.T) {
@@ -99,8 +92,8 @@ func TestPolicyNeedsItsVersionAndASpec(t *testing.T) {
 		`{"apiVersion": "chancery.dev/v1alpha1", "spec": {"library": "l"}}`: "",
 	} {
 		w := readObjects(&snapshot.Object{Ref: snapshot.Ref{Group: Group, Kind: "Policy", Name: "p"}, Raw: []byte(raw)})
-		expect(t, raw, messages(w.Findings), want)
-		expect(t, raw+" is valid", len(w.Policies) == 1, want == "")
+		testenv.Equal(t, raw, messages(w.Findings), want)
+		testenv.Equal(t, raw+" is valid", len(w.Policies) == 1, want == "")
 	}
 }
 
@@ -110,7 +103,7 @@ func TestTenantWithALabelSelectorGetsAnExample(t *testing.T) {
 		"{matchLabels: {team: bank}}": "write namespaceSelector: {team: bank}",
 		"{matchLabels: [team]}":       "write namespaceSelector: {team: shop}, or list the names in spec.namespaces",
 	} {
-		expect(t, selector, readObjects(objectOf(t, "Tenant", "a", "owner: o, namespaceSelector: "+selector)).Findings[0].Help, want)
+		testenv.Equal(t, selector, readObjects(objectOf(t, "Tenant", "a", "owner: o, namespaceSelector: "+selector)).Findings[0].Help, want)
 	}
 }
 
@@ -140,13 +133,13 @@ func TestObjectsThatTheSourceCannotDecodeAreFound(t *testing.T) {
 		for _, d := range Undecoded(snapshot.Empty().Derive([]*snapshot.Object{existing}, nil, []snapshot.Diagnostic{c.diagnostic, c.diagnostic})) {
 			got += d.Object.String()
 		}
-		expect(t, name, got, c.want)
+		testenv.Equal(t, name, got, c.want)
 	}
 
 	w := Read(snapshot.Empty().Derive(nil, nil, []snapshot.Diagnostic{{Severity: snapshot.Error, Document: text, Message: "bad YAML"}}))
-	expect(t, "unnamed error", messages(w.Findings), ": cannot be parsed: bad YAML")
-	expect(t, "readable part", w.Tenants[0].Spec, TenantSpec{Owner: "o", Namespaces: []string{"shop"}})
-	expect(t, "named error", messages(Read(snapshot.Empty().Derive(nil, nil, []snapshot.Diagnostic{named})).Findings), "")
+	testenv.Equal(t, "unnamed error", messages(w.Findings), ": cannot be parsed: bad YAML")
+	testenv.Equal(t, "readable part", w.Tenants[0].Spec, TenantSpec{Owner: "o", Namespaces: []string{"shop"}})
+	testenv.Equal(t, "named error", messages(Read(snapshot.Empty().Derive(nil, nil, []snapshot.Diagnostic{named})).Findings), "")
 }
 
 func TestMisspelledKindIsRecognized(t *testing.T) {
@@ -156,7 +149,7 @@ func TestMisspelledKindIsRecognized(t *testing.T) {
 		{Group: "kyverno.io", Kind: "Policy"}: false, {Kind: "Tenants"}: false,
 	} {
 		_, got := Intended(kind)
-		expect(t, fmt.Sprint(kind), got, want)
+		testenv.Equal(t, fmt.Sprint(kind), got, want)
 	}
 }
 
@@ -172,14 +165,14 @@ func TestReadablePartOfAnInvalidObjectApplies(t *testing.T) {
 		"maxPolicies: many":               {},
 		"gateways: {a: b}":                {Gateways: []string{}},
 	} {
-		expect(t, spec, salvageTenant(objectOf(t, "Tenant", "a", spec), ""), want)
+		testenv.Equal(t, spec, salvageTenant(objectOf(t, "Tenant", "a", spec), ""), want)
 	}
 	for spec, want := range map[string]PolicySpec{
 		"enforcement: warn":  {Enforcement: EnforceWarn},
 		"enforcement: wran":  {Enforcement: EnforceDeny},
 		"parameters: {a: 1}": {Enforcement: EnforceDeny, Parameters: []byte(`{"a":1}`)},
 	} {
-		expect(t, spec, salvagePolicy(objectOf(t, "Policy", "a", spec)), want)
+		testenv.Equal(t, spec, salvagePolicy(objectOf(t, "Policy", "a", spec)), want)
 	}
 }
 
@@ -207,7 +200,7 @@ func TestInvalidExceptionKeepsItsPreviousVersionUnlessItMayNarrow(t *testing.T) 
 	} {
 		previous := readObjects(objectOf(t, "PolicyException", "e", waiver+c.previous)).Exceptions[0]
 		edited := readObjects(objectOf(t, "PolicyException", "e", c.edited)).InvalidExceptions[0]
-		expect(t, name, edited.Fallback(previous) == previous, c.kept)
+		testenv.Equal(t, name, edited.Fallback(previous) == previous, c.kept)
 	}
 }
 
@@ -226,6 +219,6 @@ func TestInvalidPolicyIsAnErrorInTheFieldsOfAPolicy(t *testing.T) {
 		"warning":    {snapshot.Warning, "Policy", codeValue, false},
 		"Tenant":     {snapshot.Error, "Tenant", codeValue, false},
 	} {
-		expect(t, name, InvalidPolicy(snapshot.Diagnostic{Severity: c.severity, Code: c.code, Object: snapshot.Ref{Group: Group, Kind: c.kind}}), c.want)
+		testenv.Equal(t, name, InvalidPolicy(snapshot.Diagnostic{Severity: c.severity, Code: c.code, Object: snapshot.Ref{Group: Group, Kind: c.kind}}), c.want)
 	}
 }

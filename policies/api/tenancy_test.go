@@ -7,6 +7,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 // tenantsOf returns Tenants of decreasing age, whose names are in the opposite order: z, y and so on.
@@ -32,10 +33,10 @@ func TestNamespaceBelongsToTheOldestTenantThatSelectsIt(t *testing.T) {
 	tenants := tenantsOf(TenantSpec{Namespaces: []string{"both", "named"}, NamespaceSelector: both}, TenantSpec{Namespaces: []string{"named"}})
 	for range 2 {
 		got := NewTenancy(tenants, s)
-		expect(t, "namespaces", got.Namespaces("z"), []string{"both", "named"})
-		expect(t, "diagnostics", messages(got.Findings), `spec.namespaces[0]: namespace "named" already belongs to Tenant/z`)
-		expect(t, "no tenant", got.Name("team"), "")
-		expect(t, "limit without a tenant", got.MaxPolicies(""), 20)
+		testenv.Equal(t, "namespaces", got.Namespaces("z"), []string{"both", "named"})
+		testenv.Equal(t, "diagnostics", messages(got.Findings), `spec.namespaces[0]: namespace "named" already belongs to Tenant/z`)
+		testenv.Equal(t, "no tenant", got.Name("team"), "")
+		testenv.Equal(t, "limit without a tenant", got.MaxPolicies(""), 20)
 		slices.Reverse(tenants)
 	}
 }
@@ -52,27 +53,27 @@ func TestTenantGetsOnlyValidAndDistinctGrants(t *testing.T) {
 		Backends: []string{"db.shop.svc", "api.example.com"},
 	}), snapshot.Empty())
 	spec := got.All()[0].Spec
-	expect(t, "grants", []any{spec.Hosts, spec.Paths, spec.Ports}, []any{[]string{"a.test"}, []tenancy.Path{shop}, []int{9000}})
-	expect(t, "limits", messages(got.Findings),
+	testenv.Equal(t, "grants", []any{spec.Hosts, spec.Paths, spec.Ports}, []any{[]string{"a.test"}, []tenancy.Path{shop}, []int{9000}})
+	testenv.Equal(t, "limits", messages(got.Findings),
 		`spec.limits.Mapings: "Mapings" is not a built-in kind; spec.limits.maxRouteSize: "maxRouteSize" is not a built-in kind`)
-	expect(t, "backends", messages(got.CheckBackends("")), `spec.backends[0]: "db.shop.svc" is a DNS name, which does not grant a Service`)
-	expect(t, "same prefix on another host overlaps", spec.overlaps(tenancy.Path{Host: "c.test", Prefix: "/shop"}), false)
+	testenv.Equal(t, "backends", messages(got.CheckBackends("")), `spec.backends[0]: "db.shop.svc" is a DNS name, which does not grant a Service`)
+	testenv.Equal(t, "same prefix on another host overlaps", spec.overlaps(tenancy.Path{Host: "c.test", Prefix: "/shop"}), false)
 }
 
 func TestOverlapNamesTheFirstTenantByName(t *testing.T) {
 	t.Parallel()
 	host := func(name string) TenantSpec { return TenantSpec{Hosts: []string{name}} }
 	got := NewTenancy(tenantsOf(host("a.test"), host("b.test"), host("*.test")), snapshot.Empty())
-	expect(t, "overlap", messages(got.Findings), `spec.hosts[0]: hostnames matching "*.test" already belong to Tenant/y ("b.test")`)
+	testenv.Equal(t, "overlap", messages(got.Findings), `spec.hosts[0]: hostnames matching "*.test" already belong to Tenant/y ("b.test")`)
 }
 
 func TestGrantsNeedATenantOrTheStrictMode(t *testing.T) {
 	t.Parallel()
 	var lenient tenancy.Mode
 	none, one := NewTenancy(nil, snapshot.Empty()), NewTenancy(tenantsOf(TenantSpec{}), snapshot.Empty())
-	expect(t, "neither", none.Grants(lenient, nil) != nil, false)
-	expect(t, "strict", none.Grants(tenancy.Strict, nil) != nil, true)
-	expect(t, "tenant", one.Grants(lenient, nil) != nil, true)
+	testenv.Equal(t, "neither", none.Grants(lenient, nil) != nil, false)
+	testenv.Equal(t, "strict", none.Grants(tenancy.Strict, nil) != nil, true)
+	testenv.Equal(t, "tenant", one.Grants(lenient, nil) != nil, true)
 }
 
 func TestInvalidEntryRetainsTheRemovedOnes(t *testing.T) {
@@ -84,6 +85,6 @@ func TestInvalidEntryRetainsTheRemovedOnes(t *testing.T) {
 		"other name":     {[]string{"a.test", "D.test"}, []string{"b.test stays reserved"}},
 	} {
 		_, got := (&Tenant{Spec: TenantSpec{Hosts: c.hosts}}).Retain(previous)
-		expect(t, name, got, c.want)
+		testenv.Equal(t, name, got, c.want)
 	}
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/open-policy-agent/opa/v1/ast"
 	"github.com/open-policy-agent/opa/v1/topdown"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestCostEstimatesGrowWithTheWorkOfABuiltin(t *testing.T) {
@@ -28,7 +30,7 @@ func TestCostEstimatesGrowWithTheWorkOfABuiltin(t *testing.T) {
 		"object stops after a key":       {sizeOf(objectOf(`{"aaaa": "bb", "cccc": "dd"}`), 0, 3), 4},
 		"object stops after a value":     {sizeOf(objectOf(`{"aaaa": "bb", "cccc": "dd"}`), 0, 5), 6},
 	} {
-		t.Run(name, func(t *testing.T) { expectEqual(t, "cost", c.got, c.want) })
+		t.Run(name, func(t *testing.T) { testenv.Same(t, "cost", c.got, c.want) })
 	}
 }
 
@@ -61,8 +63,8 @@ func TestBuiltinYieldsOnlyAResultThatTheMeterAllows(t *testing.T) {
 				hasYielded = true
 				return nil
 			})
-			expectEqual(t, "yielded", hasYielded, c.yields)
-			expectEqual(t, "succeeded", err == nil, c.yields)
+			testenv.Same(t, "yielded", hasYielded, c.yields)
+			testenv.Same(t, "succeeded", err == nil, c.yields)
 		})
 	}
 }
@@ -80,7 +82,7 @@ func TestRepeatedKeyCostsMoreOnlyInAnObject(t *testing.T) {
 				m.chargeComprehensionElement(&topdown.Event{}, body)
 				return true
 			})
-			expectEqual(t, "cost of the second element", m.cost, want)
+			testenv.Same(t, "cost of the second element", m.cost, want)
 		})
 	}
 }
@@ -90,5 +92,5 @@ func TestExhaustedMeterMeasuresNoFurtherValues(t *testing.T) {
 	m, value := &meter{cost: 2, maxCost: 1}, ast.MustParseTerm(`["text", x]`)
 	m.chargeVariables(&topdown.Event{}, value)
 	m.chargeInsertion(&topdown.Event{}, value, value)
-	expectEqual(t, "cost", m.cost, 2)
+	testenv.Same(t, "cost", m.cost, 2)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestErrorsOfATenantsModuleAreLimited(t *testing.T) {
@@ -18,7 +19,7 @@ func TestErrorsOfATenantsModuleAreLimited(t *testing.T) {
 		text += fmt.Sprintf("a%d := missing%[1]d(1)\n", i)
 	}
 	s := NewLoader().Load(sourcesOf(nil, policyIn("shop", "a", api.PolicySpec{Rego: text + denyAll})))
-	expectEqual(t, "errors", len(s.Findings), maxTenantErrors)
+	testenv.Same(t, "errors", len(s.Findings), maxTenantErrors)
 }
 
 func TestUsedUpCompileLimitBreaksThePackagesThatNeedSteps(t *testing.T) {
@@ -42,7 +43,7 @@ func TestUsedUpCompileLimitBreaksThePackagesThatNeedSteps(t *testing.T) {
 				u.packages[parsed.pkg] = &regoPackage{name: parsed.pkg, modules: []*module{parsed}}
 			}
 			u.packages["chancery.lib.broken"].broken = &snapshot.Diagnostic{}
-			expectLines(t, summaries(u.compile()), c.want...)
+			testenv.EqualLines(t, summaries(u.compile()), c.want...)
 		})
 	}
 }
@@ -50,14 +51,14 @@ func TestUsedUpCompileLimitBreaksThePackagesThatNeedSteps(t *testing.T) {
 func TestMetadataCanDefineASchemaInline(t *testing.T) {
 	t.Parallel()
 	text := "# METADATA\n# schemas: [{data.company: {type: object}}]\n" + admissionHead + denyAll
-	expectLines(t, states(loadValid(t, regoFiles(text))), "p")
+	testenv.EqualLines(t, states(loadValid(t, regoFiles(text))), "p")
 }
 
 func TestOnlyAnUndefinedSchemaListsTheSchemas(t *testing.T) {
 	t.Parallel()
 	for message, want := range map[string]bool{"undefined schema: schema.rout": true, "conflicting rules data.p.a found": false} {
 		_, _, help := explainError(ast.NewError(ast.TypeErr, nil, "%s", message))
-		expectEqual(t, message, strings.HasPrefix(help, "name one of schema."), want)
+		testenv.Same(t, message, strings.HasPrefix(help, "name one of schema."), want)
 	}
 }
 
@@ -74,9 +75,9 @@ func TestInputsOfAPolicy(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := NewLoader().Load(sourcesOf(regoFiles(helper), policyIn("shop", "a", api.PolicySpec{Rego: c.rego}))).Policies[0]
-			expectEqual(t, "takes routes", p.Inputs.Routes, c.routes)
-			expectEqual(t, "takes the object", p.Inputs.TakesObject("HTTPRoute"), c.takesHTTPRoute)
-			expectEqual(t, "runs in admission", p.runsInStage(false), c.takesHTTPRoute)
+			testenv.Same(t, "takes routes", p.Inputs.Routes, c.routes)
+			testenv.Same(t, "takes the object", p.Inputs.TakesObject("HTTPRoute"), c.takesHTTPRoute)
+			testenv.Same(t, "runs in admission", p.runsInStage(false), c.takesHTTPRoute)
 		})
 	}
 }

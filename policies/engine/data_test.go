@@ -3,6 +3,8 @@ package engine
 import (
 	"strings"
 	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestUsableDataSkipsOnlyValuesThatClash(t *testing.T) {
@@ -27,12 +29,12 @@ func TestUsableDataSkipsOnlyValuesThatClash(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			data := objectOf(c.data)
 			usable, warnings := c.set.UsableData(data)
-			expectEqual(t, "warnings", strings.Join(summaries(warnings), "\n"), c.warning)
+			testenv.Same(t, "warnings", strings.Join(summaries(warnings), "\n"), c.warning)
 			if c.warning == "" {
-				expectEqual(t, "the argument is returned", usable == data, true)
+				testenv.Same(t, "the argument is returned", usable == data, true)
 				return
 			}
-			expectEqual(t, "data", usable.String(), objectOf(c.usable).String())
+			testenv.Same(t, "data", usable.String(), objectOf(c.usable).String())
 		})
 	}
 }

@@ -2,8 +2,6 @@ package engine
 
 import (
 	"fmt"
-	"slices"
-	"strings"
 	"testing"
 
 	"github.com/open-policy-agent/opa/v1/ast"
@@ -102,18 +100,4 @@ func outcomesOf(a Answer) (out []string) {
 		out = append(out, f.Code.ID+": "+f.Message)
 	}
 	return out
-}
-
-func expectLines(t *testing.T, got []string, want ...string) {
-	t.Helper()
-	if !slices.Equal(got, want) {
-		t.Errorf("got:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
-	}
-}
-
-func expectEqual[T comparable](t *testing.T, subject string, got, want T) {
-	t.Helper()
-	if got != want {
-		t.Errorf("%s: got %v, want %v", subject, got, want)
-	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies/index"
 	"github.com/chancery-gateway/chancery/snapshot"
 	decoder "github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 // roundOf enforces all policies of the set for the tenant shop.
@@ -91,18 +92,18 @@ func TestLedgerEvaluatesOnlyTheReadersOfAChangedEntryAgain(t *testing.T) {
 	f := newLedgerFixture(t)
 	f.submitMapping("a", "a")
 	f.submitMapping("b", "b")
-	expectLines(t, f.settle(), `a ["not ready"]`, `b ["not ready"]`)
+	testenv.EqualLines(t, f.settle(), `a ["not ready"]`, `b ["not ready"]`)
 	for _, step := range []struct{ ready, want string }{{"true", "a []"}, {"false", `a ["not ready"]`}, {"true", "a []"}, {"", `a ["not ready"]`}} {
 		f.setService(t, "a", step.ready)
-		expectLines(t, f.settle(), step.want)
+		testenv.EqualLines(t, f.settle(), step.want)
 	}
 	f.submitMapping("c", "b")
-	expectLines(t, f.settle(), `c ["not ready"]`)
+	testenv.EqualLines(t, f.settle(), `c ["not ready"]`)
 	f.round.Store = index.NewStore(f.index, nil)
-	expectLines(t, f.settle())
+	testenv.EqualLines(t, f.settle())
 	// Two objects at first, and one for each edit of the Service. c shares the outcome of b.
-	expectEqual(t, "evaluations", f.round.Set.Policies[0].Stats.Evaluations.Load(), 6)
-	expectLines(t, outcomesOf(f.Answer(snapshot.Ref{Name: "a"}, 1)))
+	testenv.Same(t, "evaluations", f.round.Set.Policies[0].Stats.Evaluations.Load(), 6)
+	testenv.EqualLines(t, outcomesOf(f.Answer(snapshot.Ref{Name: "a"}, 1)))
 }
 
 func TestFallbackStaysChargedOnceUntilTheNextEdit(t *testing.T) {
@@ -115,7 +116,7 @@ func TestFallbackStaysChargedOnceUntilTheNextEdit(t *testing.T) {
 	for _, service := range []string{"b", "a"} {
 		f.submitMapping("a", service)
 		f.settle()
-		expectEqual(t, "steps for both versions", f.chargedSteps(), 2*written)
+		testenv.Same(t, "steps for both versions", f.chargedSteps(), 2*written)
 	}
 }
 
@@ -144,9 +145,9 @@ func TestReplacedVersionCanBeInvalidatedTwice(t *testing.T) {
 	f.submitMapping("a", "b")
 	f.settle()
 	f.setService(t, "a", "true")
-	expectLines(t, f.settle())
+	testenv.EqualLines(t, f.settle())
 	f.setService(t, "b", "true")
-	expectLines(t, f.settle(), "a []")
+	testenv.EqualLines(t, f.settle(), "a []")
 }
 
 func TestEvictionBoundsUnusedOutcomesAndIndexEntries(t *testing.T) {
@@ -166,8 +167,8 @@ func TestEvictionBoundsUnusedOutcomesAndIndexEntries(t *testing.T) {
 				a.visible[index.Key{Name: strconv.Itoa(i)}] = nil
 			}
 			a.evict()
-			expectEqual(t, "outcomes", len(u.outcomes), c.wantOutcomes)
-			expectEqual(t, "entries", len(a.visible), c.wantEntries)
+			testenv.Same(t, "outcomes", len(u.outcomes), c.wantOutcomes)
+			testenv.Same(t, "entries", len(a.visible), c.wantEntries)
 		})
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/open-policy-agent/opa/v1/ast"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestPackageErrorIsOnlyForAFileThatCouldHoldAnyPolicy(t *testing.T) {
@@ -20,7 +22,7 @@ func TestPackageErrorIsOnlyForAFileThatCouldHoldAnyPolicy(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := Module{File: c.file, Text: []byte(c.text)}
-			expectEqual(t, "has an error", m.PackageError() != nil, c.want)
+			testenv.Same(t, "has an error", m.PackageError() != nil, c.want)
 		})
 	}
 }
@@ -32,9 +34,9 @@ func TestRegoVersionIsPartOfTheDigest(t *testing.T) {
 	v2.RegoV2 = true
 	both := v2
 	both.RegoV0 = true
-	expectEqual(t, "default", v1.RegoVersion(), ast.RegoV1)
-	expectEqual(t, "declared by a bundle", v2.RegoVersion(), ast.RegoV2)
-	expectEqual(t, "old syntax", both.RegoVersion(), ast.RegoV0)
+	testenv.Same(t, "default", v1.RegoVersion(), ast.RegoV1)
+	testenv.Same(t, "declared by a bundle", v2.RegoVersion(), ast.RegoV2)
+	testenv.Same(t, "old syntax", both.RegoVersion(), ast.RegoV0)
 	if parseValid(t, v1).digest == parseValid(t, v2).digest {
 		t.Error("both versions have one digest")
 	}
@@ -48,7 +50,7 @@ func TestFirstDeepExpressionIsReported(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := regoFiles(routeHead + "a := " + deep + "\nb := " + deep)[0]
-			expectLines(t, summaries(Syntax(&m)), "p0.rego:2: error CH-POLICY-030: an expression is nested more than 300 deep")
+			testenv.EqualLines(t, summaries(Syntax(&m)), "p0.rego:2: error CH-POLICY-030: an expression is nested more than 300 deep")
 		})
 	}
 }
@@ -57,7 +59,7 @@ func TestComputedKeyCanReadOtherRoutes(t *testing.T) {
 	t.Parallel()
 	for reference, want := range map[string]bool{"data[input.point].hosts": true, "data.company.hosts": false} {
 		m := parseValid(t, regoFiles(routeHead + "deny contains " + reference)[0])
-		expectEqual(t, reference, m.readsOtherRoutes(), want)
+		testenv.Same(t, reference, m.readsOtherRoutes(), want)
 	}
 }
 
@@ -65,7 +67,7 @@ func TestKindWithAGroupIsNotATypo(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]bool{"HTTPRoutes": true, "HTTPRoute.x": false} {
 		message, _ := misspelledKind(name)
-		expectEqual(t, name, message != "", want)
+		testenv.Same(t, name, message != "", want)
 	}
 }
 
@@ -76,13 +78,13 @@ func TestMetadataLineStartsANewBlock(t *testing.T) {
 	for _, block := range metadataBlocks(parsed.Comments) {
 		texts = append(texts, string(block.text))
 	}
-	expectLines(t, texts, "title: a\n", "title: b\n")
+	testenv.EqualLines(t, texts, "title: a\n", "title: b\n")
 }
 
 func TestTranslatorReportsItsFirstUnknownInput(t *testing.T) {
 	t.Parallel()
 	_, err := CompileTranslator(translatorHead + "mutate contains input.first\ndeny contains input.second")
-	expectEqual(t, "error", fmt.Sprint(err), "source.rego:3: input.first does not exist; known fields: kind, object, origins, related")
+	testenv.Same(t, "error", fmt.Sprint(err), "source.rego:3: input.first does not exist; known fields: kind, object, origins, related")
 }
 
 func TestEmptyFileIsASyntaxError(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/policies/api"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestMutatedKindsFollowsOnlyPlainTestsOfTheKind(t *testing.T) {
@@ -26,7 +27,7 @@ func TestMutatedKindsFollowsOnlyPlainTestsOfTheKind(t *testing.T) {
 			m := parseValid(t, regoFiles(admissionHead + "mutate contains {} if { " + c.body + " }\n" + c.others)[0])
 			p := &Policy{modules: []*module{m}}
 			p.Rules, _, _, _ = instrument(p.modules)
-			expectLines(t, p.MutatedKinds(), strings.Fields(c.want)...)
+			testenv.EqualLines(t, p.MutatedKinds(), strings.Fields(c.want)...)
 		})
 	}
 }
@@ -36,5 +37,5 @@ func TestMutatedKindsIgnoresTheRulesOfAnotherPolicy(t *testing.T) {
 	s := loadValid(t, nil,
 		policyIn("platform", "a", api.PolicySpec{Rego: admissionHead + "change := {}\nmutate contains change"}),
 		policyIn("platform", "b", api.PolicySpec{Rego: admissionHead + `mutate contains change if input.object.kind == "Host"`}))
-	expectLines(t, s.Policies[1].MutatedKinds(), "Host")
+	testenv.EqualLines(t, s.Policies[1].MutatedKinds(), "Host")
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/open-policy-agent/opa/v1/ast"
 
 	"github.com/chancery-gateway/chancery/policies/api"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestQueryReturnsTheResultsOrAFailure(t *testing.T) {
@@ -32,7 +33,7 @@ func TestQueryReturnsTheResultsOrAFailure(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := loadValid(t, regoFiles(c.text))
 			q := s.Prepare(c.phase, s.Policies).Remember(NewMemory())
-			expectLines(t, outcomesOf(q.About(t.Context(), nil, "", constantInput(c.input), storeWith("{}"))), c.want)
+			testenv.EqualLines(t, outcomesOf(q.About(t.Context(), nil, "", constantInput(c.input), storeWith("{}"))), c.want)
 		})
 	}
 }
@@ -42,21 +43,21 @@ func TestQueryThatDoesNotCompileFailsAndIsNotCached(t *testing.T) {
 	s := loadValid(t, regoFiles(admissionHead+denyAll))
 	q := s.Prepare(Judge, s.Policies)
 	q.plans[0].err = errors.New("invalid query")
-	expectEqual(t, "cache", q.Remember(NewMemory()).caches[0], nil)
-	expectLines(t, outcomesOf(q.Ask(t.Context(), constantInput("{}"), storeWith("{}"))), "CH-POLICY-045: invalid query")
+	testenv.Same(t, "cache", q.Remember(NewMemory()).caches[0], nil)
+	testenv.EqualLines(t, outcomesOf(q.Ask(t.Context(), constantInput("{}"), storeWith("{}"))), "CH-POLICY-045: invalid query")
 }
 
 func TestMemoryLeavesATenantsPolicyToTheLedger(t *testing.T) {
 	t.Parallel()
 	s := loadValid(t, nil, policyIn("shop", "a", api.PolicySpec{Rego: shopHead + denyAll}))
-	expectEqual(t, "cache", s.Prepare(Judge, s.Policies).Remember(NewMemory()).caches[0], nil)
+	testenv.Same(t, "cache", s.Prepare(Judge, s.Policies).Remember(NewMemory()).caches[0], nil)
 }
 
 func TestFieldInALiteralForObjectGetIsReadWhole(t *testing.T) {
 	t.Parallel()
 	s := loadValid(t, regoFiles(admissionHead+`deny contains "no" if { spec := input.object.spec; object.get({"a": spec}, "a", {}) == {} }`))
 	fields := findFields(s.compile(Judge, s.Policies[0]))
-	expectEqual(t, "whole", fields.root.members["object"].members["spec"].whole, true)
+	testenv.Same(t, "whole", fields.root.members["object"].members["spec"].whole, true)
 }
 
 func TestDecisionCacheIsBoundedAndIgnoresAnotherOrderOfReads(t *testing.T) {
@@ -67,9 +68,9 @@ func TestDecisionCacheIsBoundedAndIgnoresAnotherOrderOfReads(t *testing.T) {
 	c := &decisionCache{children: map[branch]*decisionNode{}}
 	c.put(input(`{"a": 1}`), []*inputField{a}, first)
 	c.put(input(`{"b": 2}`), []*inputField{b}, &cachedDecision{})
-	expectEqual(t, "decision for the same value in another field", c.get(input(`{"a": 2}`)), nil)
-	expectEqual(t, "first decision", c.get(input(`{"a": 1}`)), first)
+	testenv.Same(t, "decision for the same value in another field", c.get(input(`{"a": 2}`)), nil)
+	testenv.Same(t, "first decision", c.get(input(`{"a": 1}`)), first)
 	c.decisions = maxCachedDecisions
 	c.put(input(`{"a": 3}`), []*inputField{a}, &cachedDecision{})
-	expectEqual(t, "first decision after the cache was full", c.get(input(`{"a": 1}`)), nil)
+	testenv.Same(t, "first decision after the cache was full", c.get(input(`{"a": 1}`)), nil)
 }

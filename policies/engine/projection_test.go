@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 // A field that the projection misses would let objects that differ in it share one decision.
@@ -37,7 +39,7 @@ func TestProjectionHasEveryFieldThatARuleCanRead(t *testing.T) {
 			if reads.readsAll {
 				got = []string{"everything"}
 			}
-			expectLines(t, got, strings.Fields(c.want)...)
+			testenv.EqualLines(t, got, strings.Fields(c.want)...)
 		})
 	}
 }
@@ -58,8 +60,8 @@ func TestRuleReportsItsReads(t *testing.T) {
 		t.Run(s.Policies[i].ID, func(t *testing.T) {
 			rule := s.Policies[i].Rules[0]
 			fields := []string{"object.kind", "object.spec", "namespace.name", "namespace.labels"}
-			expectLines(t, slices.DeleteFunc(fields, func(field string) bool { return !rule.Reads(field) }), strings.Fields(c.fields)...)
-			expectLines(t, rule.DataReads(), strings.Fields(c.data)...)
+			testenv.EqualLines(t, slices.DeleteFunc(fields, func(field string) bool { return !rule.Reads(field) }), strings.Fields(c.fields)...)
+			testenv.EqualLines(t, rule.DataReads(), strings.Fields(c.data)...)
 		})
 	}
 }
@@ -67,6 +69,6 @@ func TestRuleReportsItsReads(t *testing.T) {
 func TestPolicyMentionsTheStringsOfItsParameters(t *testing.T) {
 	t.Parallel()
 	p := loadValid(t, regoFiles("# METADATA\n# custom: {defaults: {kind: Defaults}}\n"+mergeHead+"resolve := {}")).Policies[0]
-	expectEqual(t, "parameter", p.Mentions("Defaults"), true)
-	expectEqual(t, "other string", p.Mentions("Host"), false)
+	testenv.Same(t, "parameter", p.Mentions("Defaults"), true)
+	testenv.Same(t, "other string", p.Mentions("Host"), false)
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/index"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestCheckpointQuarantinesAnExpensivePlatformPolicy(t *testing.T) {
@@ -28,13 +29,13 @@ func TestCheckpointQuarantinesAnExpensivePlatformPolicy(t *testing.T) {
 			ask := func() []string {
 				return outcomesOf(q.About(t.Context(), nil, "", constantInput("{}"), storeWith("{}")))
 			}
-			expectLines(t, ask(), `"no"`)
+			testenv.EqualLines(t, ask(), `"no"`)
 			p.Stats.usage.overruns.Store(c.overruns)
 			p.Stats.usage.steps.Store(c.steps)
 			s.Checkpoint(api.PointCompile)
-			expectEqual(t, "quarantined", p.Quarantined(), c.want)
+			testenv.Same(t, "quarantined", p.Quarantined(), c.want)
 			if c.want { // The cached decision no longer counts.
-				expectLines(t, ask(), "CH-POLICY-044: the policy is quarantined")
+				testenv.EqualLines(t, ask(), "CH-POLICY-044: the policy is quarantined")
 			}
 		})
 	}
@@ -61,11 +62,11 @@ func TestOnlyAnAdvisoryPolicyHasABudgetForAllSubjects(t *testing.T) {
 				m.costs[index.Print{uint64(i)}] = subjectCost{}
 			}
 			m.needsQuarantine(&r, s.Policies[0], subjects)
-			expectEqual(t, "cached costs", len(m.costs), 1)
+			testenv.Same(t, "cached costs", len(m.costs), 1)
 			for key := range m.costs {
 				m.costs[key] = subjectCost{steps: c.steps}
 			}
-			expectEqual(t, "quarantined", m.needsQuarantine(&r, s.Policies[0], subjects), c.want)
+			testenv.Same(t, "quarantined", m.needsQuarantine(&r, s.Policies[0], subjects), c.want)
 		})
 	}
 }

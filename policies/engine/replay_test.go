@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 // describeStops returns a line for each Stop, with its causes indented below it.
@@ -73,7 +75,7 @@ func TestReplayShowsWhereARuleStopped(t *testing.T) {
 			}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			expectLines(t, describeStops(replayFirst(t, regoFiles(anyKindHead+c.rules), c.spec, "{}").Stops, ""), c.want...)
+			testenv.EqualLines(t, describeStops(replayFirst(t, regoFiles(anyKindHead+c.rules), c.spec, "{}").Stops, ""), c.want...)
 		})
 	}
 }
@@ -88,14 +90,16 @@ func TestReplayOfAGeneratedPolicyExplainsTheAuthorsRule(t *testing.T) {
 		`{"a": 2}`:                 "deny stops at p1.rego:2: input.object.spec.a == 1 | input.object.spec.a = 2",
 		`{"a": 1, "exempt": true}`: "deny stops at p0.rego:6: not input.object.spec.exempt | input.object.spec.exempt = true",
 	} {
-		t.Run(spec, func(t *testing.T) { expectLines(t, describeStops(replayFirst(t, modules, spec, "{}").Stops, ""), want) })
+		t.Run(spec, func(t *testing.T) {
+			testenv.EqualLines(t, describeStops(replayFirst(t, modules, spec, "{}").Stops, ""), want)
+		})
 	}
 }
 
 func TestReplayCoversOnlyRulesWithAResult(t *testing.T) {
 	t.Parallel()
 	const rules = "deny contains \"a\" if not slow\nwarn contains \"b\" if slow\ndefault slow := false\nslow if input.object.spec.a > 1"
-	expectLines(t, replayFirst(t, regoFiles(anyKindHead+rules), `{"a": 1}`, "{}").Covered, "p0.rego:4")
+	testenv.EqualLines(t, replayFirst(t, regoFiles(anyKindHead+rules), `{"a": 1}`, "{}").Covered, "p0.rego:4")
 }
 
 func TestReplayRecordsPrintsAndTheDataThatWasRead(t *testing.T) {
@@ -113,8 +117,8 @@ func TestReplayRecordsPrintsAndTheDataThatWasRead(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			expectEqual(t, "data", string(text), c.data)
-			expectEqual(t, "prints", strings.Join(r.Prints, "\n"), c.prints)
+			testenv.Same(t, "data", string(text), c.data)
+			testenv.Same(t, "prints", strings.Join(r.Prints, "\n"), c.prints)
 		})
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/policies/api"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestModulesOfOnePackageShareOnlyHelpers(t *testing.T) {
@@ -45,7 +46,7 @@ func TestModulesOfOnePackageShareOnlyHelpers(t *testing.T) {
 				answer := s.Prepare(phase, []*Policy{p}).Ask(t.Context(), constantInput("{}"), storeWith("{}"))
 				got = append(got, p.ID+": "+strings.Join(outcomesOf(answer), " "))
 			}
-			expectLines(t, got, c.want...)
+			testenv.EqualLines(t, got, c.want...)
 		})
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 // states lists the IDs of the policies, and marks those that are broken.
@@ -56,8 +57,8 @@ func TestInvalidFileIsReportedAndFailsClosed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := NewLoader().Load(sourcesOf(regoFiles(c.text)))
-			expectLines(t, summaries(s.Findings), c.diagnostic)
-			expectEqual(t, "policies", strings.Join(states(s), ", "), c.policy)
+			testenv.EqualLines(t, summaries(s.Findings), c.diagnostic)
+			testenv.Same(t, "policies", strings.Join(states(s), ", "), c.policy)
 		})
 	}
 }
@@ -88,7 +89,7 @@ func TestInvalidPolicyObjectIsReportedAndFailsClosed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := NewLoader().Load(sourcesOf(c.files, policyIn(c.namespace, "a", c.spec)))
-			expectLines(t, summaries(s.Findings), c.want)
+			testenv.EqualLines(t, summaries(s.Findings), c.want)
 			if len(s.Policies) != 1 || s.Policies[0].Broken == nil {
 				t.Errorf("got %q, want one broken policy", states(s))
 			}
@@ -120,8 +121,8 @@ func TestDuplicateIDNamesTheHolderAndTheFix(t *testing.T) {
 				t.Fatalf("got %v, want one duplicate", s.Findings)
 			}
 			_, holder, _ := strings.Cut(s.Findings[0].Message, `another policy already has the id "p": `)
-			expectEqual(t, "holder", holder, c.holder)
-			expectEqual(t, "help", s.Findings[0].Help, c.help)
+			testenv.Same(t, "holder", holder, c.holder)
+			testenv.Same(t, "help", s.Findings[0].Help, c.help)
 		})
 	}
 }
@@ -143,15 +144,15 @@ func TestUnloadedSourceBecomesABrokenPolicy(t *testing.T) {
 			[]string{"a", "p1.rego (broken)"},
 		},
 	} {
-		t.Run(name, func(t *testing.T) { expectLines(t, states(NewLoader().Load(c.in)), c.want...) })
+		t.Run(name, func(t *testing.T) { testenv.EqualLines(t, states(NewLoader().Load(c.in)), c.want...) })
 	}
 }
 
 func TestBrokenConstraintFailsOnlyForTheObjectsThatItSelects(t *testing.T) {
 	t.Parallel()
 	p := &Policy{selects: func(_ *snapshot.Object, labels map[string]string) bool { return labels["env"] == "prod" }}
-	expectEqual(t, "selected", p.FailsFor(&snapshot.Object{}, map[string]string{"env": "prod"}), true)
-	expectEqual(t, "not selected", p.FailsFor(&snapshot.Object{}, nil), false)
+	testenv.Same(t, "selected", p.FailsFor(&snapshot.Object{}, map[string]string{"env": "prod"}), true)
+	testenv.Same(t, "not selected", p.FailsFor(&snapshot.Object{}, nil), false)
 }
 
 func TestLastKnownGoodPackageReplacesOnlyAnEditedOne(t *testing.T) {
@@ -173,9 +174,9 @@ func TestLastKnownGoodPackageReplacesOnlyAnEditedOne(t *testing.T) {
 			in := sourcesOf(c.next)
 			in.NoFallback = c.noFallback
 			s := l.Load(in)
-			expectLines(t, states(s), c.want)
+			testenv.EqualLines(t, states(s), c.want)
 			isKept := slices.ContainsFunc(s.Findings, func(d snapshot.Diagnostic) bool { return d.Code == codeLastKnownGood })
-			expectEqual(t, "warning about the fallback", isKept, c.isKept)
+			testenv.Same(t, "warning about the fallback", isKept, c.isKept)
 		})
 	}
 }
@@ -184,25 +185,25 @@ func TestTwoPoliciesLoadALibraryPolicyOnce(t *testing.T) {
 	t.Parallel()
 	spec := api.PolicySpec{Library: "known"}
 	s := loadValid(t, nil, policyIn("platform", "a", spec), policyIn("platform", "b", spec))
-	expectLines(t, states(s), "a", "b")
-	expectEqual(t, "rules", len(s.Policies[1].Rules), 1)
+	testenv.EqualLines(t, states(s), "a", "b")
+	testenv.Same(t, "rules", len(s.Policies[1].Rules), 1)
 }
 
 func TestModulesOmitsBrokenAndRenamedPackages(t *testing.T) {
 	t.Parallel()
-	expectEqual(t, "modules of an empty set", len(loadValid(t, nil).Modules()), 0)
+	testenv.Same(t, "modules of an empty set", len(loadValid(t, nil).Modules()), 0)
 	sameName := policyIn("platform", "a", api.PolicySpec{Rego: admissionHead + `warn contains "other"`})
 	var names []string
 	for _, m := range NewLoader().Load(sourcesOf(regoFiles(admissionHead+denyAll, routeHead+"deny contains x"), sameName)).Modules() {
 		names = append(names, m.File)
 	}
-	expectLines(t, names, "p0.rego")
+	testenv.EqualLines(t, names, "p0.rego")
 }
 
 func TestTooManyModulesAreReported(t *testing.T) {
 	t.Parallel()
 	s := NewLoader().Load(sourcesOf(slices.Repeat([]Module{{File: "p_test.rego"}}, maxModules+1)))
-	expectLines(t, summaries(s.Findings), "p_test.rego: error CH-POLICY-030: 2001 modules")
+	testenv.EqualLines(t, summaries(s.Findings), "p_test.rego: error CH-POLICY-030: 2001 modules")
 }
 
 func TestLoaderEvictsParsedModulesOfEarlierSets(t *testing.T) {
@@ -222,7 +223,7 @@ func TestEmbeddedPolicyIsLocatedInItsOwnFileOrItsParents(t *testing.T) {
 		o := policyIn("shop", "a", api.PolicySpec{}).Object
 		o.Source.Position.File = own
 		o.Parent = &snapshot.Object{Source: snapshot.Source{Position: snapshot.Position{File: "parent.yaml"}}}
-		expectEqual(t, "name", inlineName(o), want)
+		testenv.Same(t, "name", inlineName(o), want)
 	}
 }
 
@@ -248,14 +249,14 @@ func TestDependsOnMatchOnlyIfAPolicyObjectCanSupplyTheKinds(t *testing.T) {
 	t.Parallel()
 	undefined := &snapshot.Diagnostic{Code: codeTypes, Message: "undefined ref: input.object.spec.rules"}
 	withKinds := api.PolicySpec{Match: api.Match{Kinds: []string{"Host"}}}
-	expectEqual(t, "file without kinds", (&Policy{Broken: undefined}).DependsOnMatch(), true)
-	expectEqual(t, "valid file", (&Policy{}).DependsOnMatch(), false)
-	expectEqual(t, "file with kinds", (&Policy{Broken: undefined, Spec: withKinds}).DependsOnMatch(), false)
-	expectEqual(t, "Policy object", (&Policy{Broken: undefined, Object: &snapshot.Object{}}).DependsOnMatch(), false)
+	testenv.Same(t, "file without kinds", (&Policy{Broken: undefined}).DependsOnMatch(), true)
+	testenv.Same(t, "valid file", (&Policy{}).DependsOnMatch(), false)
+	testenv.Same(t, "file with kinds", (&Policy{Broken: undefined, Spec: withKinds}).DependsOnMatch(), false)
+	testenv.Same(t, "Policy object", (&Policy{Broken: undefined, Object: &snapshot.Object{}}).DependsOnMatch(), false)
 }
 
 func TestOnlyErrorsAreFaulty(t *testing.T) {
 	t.Parallel()
-	expectEqual(t, "error", Faulty(snapshot.Diagnostic{Severity: snapshot.Error, Code: CodeFailed}), true)
-	expectEqual(t, "failure with onFailure: open", Faulty(snapshot.Diagnostic{Severity: snapshot.Warning, Code: CodeFailed}), false)
+	testenv.Same(t, "error", Faulty(snapshot.Diagnostic{Severity: snapshot.Error, Code: CodeFailed}), true)
+	testenv.Same(t, "failure with onFailure: open", Faulty(snapshot.Diagnostic{Severity: snapshot.Warning, Code: CodeFailed}), false)
 }

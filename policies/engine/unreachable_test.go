@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/policies/schema"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestUnreachableReportsOnlyRulesWithoutEffect(t *testing.T) {
@@ -58,7 +59,7 @@ func TestUnreachableReportsOnlyRulesWithoutEffect(t *testing.T) {
 			for _, d := range loadValid(t, c.modules).Unreachable(func(string, []string) bool { return true }) {
 				got = append(got, d.Message)
 			}
-			expectEqual(t, "warnings", strings.Join(got, "\n"), c.want)
+			testenv.Same(t, "warnings", strings.Join(got, "\n"), c.want)
 		})
 	}
 }

@@ -3,7 +3,6 @@ package index
 import (
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -14,15 +13,9 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 )
-
-func expect[T any](t *testing.T, name string, got, want T) {
-	t.Helper()
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("%s:\n got %#v\nwant %#v", name, got, want)
-	}
-}
 
 // tenants gives each namespace to the Tenant of the same name. Only shop has a limit.
 func tenants(namespaces ...string) *api.Tenancy {
@@ -117,7 +110,7 @@ func TestUpdateEqualsARebuildAndReportsTheChangedEntries(t *testing.T) {
 			}
 		}
 		slices.Sort(changed)
-		expect(t, name, strings.Join(changed, " "), c.want)
+		testenv.Equal(t, name, strings.Join(changed, " "), c.want)
 
 		now := slices.Clone(all)
 		for _, change := range c.changes {
@@ -125,7 +118,7 @@ func TestUpdateEqualsARebuildAndReportsTheChangedEntries(t *testing.T) {
 		}
 		rebuilt := NewStore(indexOf(now...), nil)
 		for _, path := range []string{"chancery index", "inventory"} {
-			expect(t, name, readAs(t, s, "", path), readAs(t, rebuilt, "", path))
+			testenv.Equal(t, name, readAs(t, s, "", path), readAs(t, rebuilt, "", path))
 		}
 	}
 }
@@ -172,7 +165,7 @@ func TestTenantReadsOnlyItsOwnEntries(t *testing.T) {
 		// A whole table that one reader has cached must not reach the next.
 		readAs(t, s, "shop", "chancery index")
 		readAs(t, s, "", "chancery index")
-		expect(t, name, readAs(t, s, c.tenant, c.path), c.want)
+		testenv.Equal(t, name, readAs(t, s, c.tenant, c.path), c.want)
 	}
 }
 
@@ -193,10 +186,10 @@ func TestRootJoinsTheIndexAndTheDataOfBundles(t *testing.T) {
 		"chancery":             {bundled, "", "chancery", chancery},
 		"bundle's inventory":   {bundled, "", "inventory", "1"},
 	} {
-		expect(t, name, readAs(t, c.store, c.tenant, c.path), c.want)
+		testenv.Equal(t, name, readAs(t, c.store, c.tenant, c.path), c.want)
 	}
 	_, err := plain.Read(t.Context(), nil, nil)
-	expect(t, "foreign transaction", fmt.Sprint(err), "unknown transaction")
+	testenv.Equal(t, "foreign transaction", fmt.Sprint(err), "unknown transaction")
 }
 
 func TestReadingCachesAndRecordsItsEntries(t *testing.T) {
@@ -204,21 +197,21 @@ func TestReadingCachesAndRecordsItsEntries(t *testing.T) {
 	x := indexOf()
 	s, r := NewStore(x, nil), &Reading{Visible: map[Key]ast.Value{}}
 	_, err := s.Read(t.Context(), r, storage.Path{"chancery", "index", Tenants, "shop", "owner"})
-	expect(t, "error", err, nil)
-	expect(t, "cached", slices.Collect(maps.Keys(r.Visible)), []Key{{Tenants, "shop"}})
+	testenv.Equal(t, "error", err, nil)
+	testenv.Equal(t, "cached", slices.Collect(maps.Keys(r.Visible)), []Key{{Tenants, "shop"}})
 
 	readAs(t, s, "", "inventory")
 	changed := x.Update([]snapshot.Change{{New: created(t, 1, "Service", "shop/s", "")}})
 	_, isReported := changed[inventoryKey("shop")]
-	expect(t, "change of the inventory", isReported, true)
+	testenv.Equal(t, "change of the inventory", isReported, true)
 	secret := &snapshot.Object{Ref: snapshot.Ref{Kind: "Secret", Namespace: "shop", Name: "s"}}
-	expect(t, "changes by a Secret", len(x.Update([]snapshot.Change{{New: secret}})), 0)
+	testenv.Equal(t, "changes by a Secret", len(x.Update([]snapshot.Change{{New: secret}})), 0)
 }
 
 func TestInventoryHasOnlyKnownKindsOtherThanPolicies(t *testing.T) {
 	t.Parallel()
 	for kind, want := range map[snapshot.GroupKind]bool{snapshot.KindService: true, api.KindTenant: false, {Group: "a.test", Kind: "App"}: false} {
-		expect(t, kind.Kind, InInventory(kind), want)
+		testenv.Equal(t, kind.Kind, InInventory(kind), want)
 	}
 }
 
@@ -238,7 +231,7 @@ func TestObjectsOfEveryAPIClaimHosts(t *testing.T) {
 		"Ingress":        {"Ingress", "rules: [{host: a.test}], tls: [{hosts: [b.test]}]", []string{"a.test", "b.test"}},
 		"custom object":  {"App", "rules: [{host: a.test}]", nil},
 	} {
-		expect(t, name, claimedHosts(created(t, 0, c.kind, "a", c.spec)), c.want)
+		testenv.Equal(t, name, claimedHosts(created(t, 0, c.kind, "a", c.spec)), c.want)
 	}
 }
 
@@ -246,6 +239,6 @@ func TestMalformedGrantIsHiddenFromOtherTenants(t *testing.T) {
 	t.Parallel()
 	for _, raw := range []string{`{"spec": 1}`, `{"spec": {}}`, `{"spec": {"from": 1}}`, `{}`, `[]`} {
 		grant := &snapshot.Object{Ref: snapshot.Ref{Group: kindGrant.Group, Kind: kindGrant.Kind, Namespace: "bank", Name: "g"}, Raw: []byte(raw)}
-		expect(t, raw, readAs(t, NewStore(indexOf(grant), nil), "shop", "chancery index grants"), "{}")
+		testenv.Equal(t, raw, readAs(t, NewStore(indexOf(grant), nil), "shop", "chancery index grants"), "{}")
 	}
 }

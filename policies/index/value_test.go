@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestValueRejectsExtremeNumbersAndNesting(t *testing.T) {
@@ -17,7 +19,7 @@ func TestValueRejectsExtremeNumbersAndNesting(t *testing.T) {
 		"deep":        {strings.Repeat("[", maxDepth+2) + strings.Repeat("]", maxDepth+2), "nested more than 1000 deep"},
 	} {
 		_, err := Value([]byte(c.text))
-		expect(t, name, fmt.Sprint(err), c.want)
+		testenv.Equal(t, name, fmt.Sprint(err), c.want)
 	}
 }
 
@@ -40,7 +42,7 @@ func TestDocumentHasPrintsOnlyIfValueCanReadIt(t *testing.T) {
 		"deep objects":       {strings.Repeat(`{"a":`, maxDepth) + "1" + strings.Repeat("}", maxDepth), false},
 		"syntax error":       {"[1", false},
 	} {
-		expect(t, name, fields.Prints(NewDocument([]byte(`{"a":`+c.value+"}"))) != nil, c.want)
+		testenv.Equal(t, name, fields.Prints(NewDocument([]byte(`{"a":`+c.value+"}"))) != nil, c.want)
 	}
 }
 
@@ -51,7 +53,7 @@ func TestEachWantedFieldHasOnePrint(t *testing.T) {
 	for _, p := range []Path{{"kind"}, {"spec", "a"}, {"status", "a"}, {"kind"}, {"spec", "a"}} {
 		places = append(places, fields.Add(p))
 	}
-	expect(t, "places", places, []int{0, 1, 2, 0, 1})
+	testenv.Equal(t, "places", places, []int{0, 1, 2, 0, 1})
 	got := fields.Prints(NewDocument([]byte(`{"other": 1, "kind": 2, "spec": {"b": 3, "a": 4}, "status": 5}`)))
-	expect(t, "prints", got, []Print{PrintOf([]byte("2")), PrintOf([]byte("4")), {}})
+	testenv.Equal(t, "prints", got, []Print{PrintOf([]byte("2")), PrintOf([]byte("4")), {}})
 }

@@ -4,14 +4,9 @@ import (
 	"net/netip"
 	"reflect"
 	"testing"
-)
 
-func expect[T any](t *testing.T, name string, got, want T) {
-	t.Helper()
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("%s:\n got %#v\nwant %#v", name, got, want)
-	}
-}
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
+)
 
 type ownFormat struct{}
 
@@ -49,7 +44,7 @@ func TestSchemaFollowsTheJSONFormOfAType(t *testing.T) {
 			"list": array(Schema{"type": "string", "enum": []any{"a"}}),
 		})},
 	} {
-		expect(t, name, Of(reflect.TypeOf(c.value)), c.want)
+		testenv.Equal(t, name, Of(reflect.TypeOf(c.value)), c.want)
 	}
 }
 
@@ -60,28 +55,28 @@ func TestOnlyKnownKindsHaveATypedSpec(t *testing.T) {
 	} {
 		spec := Objects([]string{name})["properties"].(Schema)["spec"].(Schema)
 		if fields, _ := spec["properties"].(Schema); field == "" {
-			expect(t, name, spec, Schema{})
+			testenv.Equal(t, name, spec, Schema{})
 		} else {
-			expect(t, name+" has "+field, fields[field] != nil, true)
+			testenv.Equal(t, name+" has "+field, fields[field] != nil, true)
 		}
 	}
-	expect(t, "two kinds", len(Objects([]string{"Mapping", "Host"})["anyOf"].([]any)), 2)
-	expect(t, "every kind", len(Objects(nil)["anyOf"].([]any)), len(Kinds))
+	testenv.Equal(t, "two kinds", len(Objects([]string{"Mapping", "Host"})["anyOf"].([]any)), 2)
+	testenv.Equal(t, "every kind", len(Objects(nil)["anyOf"].([]any)), len(Kinds))
 }
 
 func TestInputHasAHostOnlyForAPolicyOnHosts(t *testing.T) {
 	t.Parallel()
 	for _, hosts := range []bool{false, true} {
-		expect(t, "input.host", CompiledInput(true, hosts, nil, nil)["properties"].(Schema)["host"] != nil, hosts)
+		testenv.Equal(t, "input.host", CompiledInput(true, hosts, nil, nil)["properties"].(Schema)["host"] != nil, hosts)
 	}
 }
 
 func TestHintsForKindsAndGroups(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]string{"Ingress": "", "ingresses": `did you mean "Ingress"?`, "WebApp": ""} {
-		expect(t, name, KindHint(name), want)
+		testenv.Equal(t, name, KindHint(name), want)
 	}
 	for name, want := range map[string]string{"a.test": "", "a.test/v1": `use "a.test", without the version`, "v1": `use "", without the version`} {
-		expect(t, name, GroupHint(name), want)
+		testenv.Equal(t, name, GroupHint(name), want)
 	}
 }

@@ -2,20 +2,13 @@ package suite
 
 import (
 	"cmp"
-	"reflect"
 	"testing"
 	"time"
 
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
-
-func expect[T any](t *testing.T, name string, got, want T) {
-	t.Helper()
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("%s:\n got %#v\nwant %#v", name, got, want)
-	}
-}
 
 func file(name, text string) engine.Module { return engine.Module{File: name, Text: []byte(text)} }
 
@@ -58,19 +51,19 @@ test_false if false
 test_error if to_number("x")
 todo_test_later if false
 `))
-	expect(t, "results", results(r), []string{
+	testenv.Equal(t, "results", results(r), []string{
 		"limit_test.rego:2 test_default pass", "limit_test.rego:3 test_data pass", "limit_test.rego:4 test_own_input pass",
 		"limit_test.rego:5 test_false fail", "limit_test.rego:6 test_error error", "limit_test.rego:7 todo_test_later skip",
 	})
-	expect(t, "failed", r.Failed(), 2)
-	expect(t, "rules", r.Rules, []Rule{
+	testenv.Equal(t, "failed", r.Failed(), 2)
+	testenv.Equal(t, "rules", r.Rules, []Rule{
 		{"chancery.admission.limit", "deny", "limit.rego:8", true}, {"chancery.admission.limit", "untested", "limit.rego:10", false},
 	})
-	expect(t, "coverage", r.Coverage, 50)
+	testenv.Equal(t, "coverage", r.Coverage, 50)
 
 	empty := &Report{}
 	empty.Cover(nil)
-	expect(t, "coverage without rules", empty.Coverage, 100)
+	testenv.Equal(t, "coverage without rules", empty.Coverage, 100)
 }
 
 func TestDefaultsApplyOnlyToTheRulesOfTheirPackage(t *testing.T) {
@@ -83,7 +76,7 @@ test_default if data.chancery.admission.limit.maximum == 1
 test_given if data.chancery.admission.limit.maximum == 5 with input.parameters.max as 5
 test_other if not data.other.parameters
 `))
-	expect(t, "results", results(r), []string{"a_test.rego:2 test_default pass", "a_test.rego:3 test_given pass", "a_test.rego:4 test_other pass"})
+	testenv.Equal(t, "results", results(r), []string{"a_test.rego:2 test_default pass", "a_test.rego:3 test_given pass", "a_test.rego:4 test_other pass"})
 }
 
 func TestOnlyErrorsInRegoStopTheTests(t *testing.T) {
@@ -100,11 +93,11 @@ func TestOnlyErrorsInRegoStopTheTests(t *testing.T) {
 	} {
 		c.diagnostic.Severity = snapshot.Error
 		r := run(t, Options{Loaded: &engine.Set{Findings: []snapshot.Diagnostic{c.diagnostic}}}, file("a_test.rego", "package a\ntest_true if true\n"))
-		expect(t, name, []int{len(r.Findings), len(r.Tests)}, []int{c.reported, c.tests})
+		testenv.Equal(t, name, []int{len(r.Findings), len(r.Tests)}, []int{c.reported, c.tests})
 	}
 	for _, name := range []string{"a.rego", "a_test.rego"} {
 		r := run(t, Options{}, file(name, "package a\nrule if {\n"))
-		expect(t, "syntax error in "+name, []int{len(r.Findings), len(r.Tests)}, []int{1, 0})
+		testenv.Equal(t, "syntax error in "+name, []int{len(r.Findings), len(r.Tests)}, []int{1, 0})
 	}
 }
 
@@ -117,5 +110,5 @@ func TestCoverageCountsOnlyTheTestedRulesOfAPolicyObject(t *testing.T) {
 	library := file("library.rego", "package library\nrule if data.inline.untested\n")
 	library.Generated = true
 	r := run(t, Options{Loaded: &engine.Set{}}, inline, library, file("a_test.rego", "package a\ntest_a if data.inline.tested with input.a as true\n"))
-	expect(t, "rules", r.Rules, []Rule{{"inline", "tested", "p.yaml:12", true}})
+	testenv.Equal(t, "rules", r.Rules, []Rule{{"inline", "tested", "p.yaml:12", true}})
 }

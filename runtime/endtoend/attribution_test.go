@@ -234,7 +234,7 @@ func testTrafficAttribution(t *testing.T, args ...string) {
 		g.tagged(fmt.Sprintf("http://127.0.0.1:%d/b/c", s.ports[5]), "rpc.test", 200): "shop app GRPCRoute rpc spec.rules[1] via_upstream",
 	}
 	for agent, want := range others {
-		equal(t, agent, g.logged("user_agent", agent).values(append(identity, "reason")...), want)
+		testenv.Same(t, agent, g.logged("user_agent", agent).values(append(identity, "reason")...), want)
 	}
 
 	for i, agent := range agents {
@@ -244,7 +244,7 @@ func testTrafficAttribution(t *testing.T, args ...string) {
 		if x.policy != "" {
 			policy = "RoutePolicy/app/" + x.policy
 		}
-		equal(t, x.path, line.values(append(identity, "guard", "policy")...), fmt.Sprint("shop app ", kind, " ", route, " ", rules[kind], " ", cmp.Or(x.guard, "-"), " ", policy))
+		testenv.Same(t, x.path, line.values(append(identity, "guard", "policy")...), fmt.Sprint("shop app ", kind, " ", route, " ", rules[kind], " ", cmp.Or(x.guard, "-"), " ", policy))
 		if !strings.HasPrefix(line["reason"], x.reason) || x.reason == "" && newest && line["reason"] == "" {
 			t.Errorf("%s %s: the reason is not %q in %v", kind, x.path, x.reason, line)
 		}
@@ -261,7 +261,7 @@ func testTrafficAttribution(t *testing.T, args ...string) {
 			keys = append(keys, "guard", "policy", "reason")
 		}
 		for _, key := range keys {
-			equal(t, x.path+": span attribute "+key, span.(logLine)["chancery."+key], line[key])
+			testenv.Same(t, x.path+": span attribute "+key, span.(logLine)["chancery."+key], line[key])
 		}
 	}
 	for _, credential := range []string{secret, guardKey, "Bearer", "Basic"} {
@@ -272,7 +272,7 @@ func testTrafficAttribution(t *testing.T, args ...string) {
 
 	for kind, port := range map[string]int{"TCPRoute": s.ports[2], "TCPMapping": s.ports[4]} {
 		g.tagged(fmt.Sprintf("http://127.0.0.1:%d/", port), "any", 200)
-		equal(t, kind, g.logged("route_kind", kind).values("tenant", "namespace", "protocol", "port"), fmt.Sprint("shop app TCP ", port))
+		testenv.Same(t, kind, g.logged("route_kind", kind).values("tenant", "namespace", "protocol", "port"), fmt.Sprint("shop app TCP ", port))
 	}
 	datagrams, err := net.Dial("udp", fmt.Sprintf("127.0.0.1:%d", s.ports[3]))
 	if err != nil {
@@ -285,7 +285,7 @@ func testTrafficAttribution(t *testing.T, args ...string) {
 		return strings.Contains(stats, ": 1")
 	})
 	g.remove("udp.yaml") // A session is logged when it ends.
-	equal(t, "UDPRoute", g.logged("route_kind", "UDPRoute").values("tenant", "namespace", "route_name", "protocol"), "shop app udp UDP")
+	testenv.Same(t, "UDPRoute", g.logged("route_kind", "UDPRoute").values("tenant", "namespace", "route_name", "protocol"), "shop app udp UDP")
 
 	if newest {
 		g.logged("user_agent", g.tagged(clear+"/absent", "unknown.test", 404))

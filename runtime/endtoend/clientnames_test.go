@@ -55,8 +55,8 @@ func TestClientNamesOnEnvoy(t *testing.T) {
 		anna, ben, wildcard := names[0], names[1], names[2]
 		awaitAdmitted("a.test", names...)
 		awaitAdmitted("b.test", anna, wildcard)
-		equal(t, "the status on the other listener's connection", fmt.Sprint(status(ben, "a.test", "b.test", "/")), "421")
-		equal(t, "the statuses of a login", fmt.Sprint(status(anna, "b.test", "b.test", "/key"), status(anna, "b.test", "b.test", "/key", "x-api-key", guardKey)), "401 200")
+		testenv.Same(t, "the status on the other listener's connection", fmt.Sprint(status(ben, "a.test", "b.test", "/")), "421")
+		testenv.Same(t, "the statuses of a login", fmt.Sprint(status(anna, "b.test", "b.test", "/key"), status(anna, "b.test", "b.test", "/key", "x-api-key", guardKey)), "401 200")
 
 		var tests []routetest.Test
 		for _, name := range names {
@@ -71,12 +71,14 @@ func TestClientNamesOnEnvoy(t *testing.T) {
 
 		for _, host := range []string{"a.test", "b.test"} {
 			before := s.arrived.Load()
-			s.held.Go(func() { equal(t, "the status of a held request", fmt.Sprint(status(anna, host, host, "/slow")), "200") })
+			s.held.Go(func() {
+				testenv.Same(t, "the status of a held request", fmt.Sprint(status(anna, host, host, "/slow")), "200")
+			})
 			testenv.Eventually(t, "the request is held", func() bool { return s.arrived.Load() > before })
 		}
 		s.gateway.write("edited.yaml", namedClients("subjectAltNames: [ben.clients.test]"))
 		awaitAdmitted("b.test", ben, wildcard)
-		equal(t, "the number of draining chains", fmt.Sprint(s.gateway.stat("listener_manager.total_filter_chains_draining")), "1")
+		testenv.Same(t, "the number of draining chains", fmt.Sprint(s.gateway.stat("listener_manager.total_filter_chains_draining")), "1")
 		s.expectWiderThan(namedClients("subjectAltNames: [anna.clients.test]"), "subjectAltNames also admits ben.clients.test")
 
 		s.gateway.write("edited.yaml", namedClients(""))
@@ -133,7 +135,7 @@ func TestBrokenClientSettingsDoNotKeepARemovedName(t *testing.T) {
 					}
 				}
 			}
-			equal(t, "the list of admitted names", got, c.want)
+			testenv.Same(t, "the list of admitted names", got, c.want)
 		})
 	}
 }

@@ -94,7 +94,7 @@ func TestFeatures(t *testing.T) {
 		backend, upath     string
 		check              func(t *testing.T, a answer)
 	}{
-		{"default", "GET", "/anything?x=1", nil, 200, "a", "/anything", func(t *testing.T, a answer) { equal(t, "query", a.echo.Query, "x=1") }},
+		{"default", "GET", "/anything?x=1", nil, 200, "a", "/anything", func(t *testing.T, a answer) { testenv.Same(t, "query", a.echo.Query, "x=1") }},
 		{"prefix", "GET", "/prefix/x", nil, 200, "b", "/x", nil},
 		{"exact", "GET", "/exact", nil, 200, "b", "/", nil},
 		{"not exact", "GET", "/exact/x", nil, 200, "a", "/exact/x", nil},
@@ -112,31 +112,33 @@ func TestFeatures(t *testing.T) {
 		{"no rewrite", "GET", "/kept/x", nil, 200, "b", "/kept/x", nil},
 		{"rewrite", "GET", "/old/x", nil, 200, "b", "/new/x", nil},
 		{"regex rewrite", "GET", "/rr/ab/cd", nil, 200, "b", "/cd/ab", nil},
-		{"host rewrite", "GET", "/hostrw/", nil, 200, "b", "/", func(t *testing.T, a answer) { equal(t, "host", a.echo.Host, "inner.example.com") }},
+		{"host rewrite", "GET", "/hostrw/", nil, 200, "b", "/", func(t *testing.T, a answer) { testenv.Same(t, "host", a.echo.Host, "inner.example.com") }},
 		{"headers", "GET", "/headers/", []string{"X-Gone", "1"}, 200, "b", "/", func(t *testing.T, a answer) {
-			equal(t, "added", a.echo.Header.Get("X-Added"), "one")
-			equal(t, "removed", a.echo.Header.Get("X-Gone"), "")
-			equal(t, "added to the answer", a.header.Get("X-Out"), "two")
-			equal(t, "removed from the answer", a.header.Get("X-Internal"), "")
+			testenv.Same(t, "added", a.echo.Header.Get("X-Added"), "one")
+			testenv.Same(t, "removed", a.echo.Header.Get("X-Gone"), "")
+			testenv.Same(t, "added to the answer", a.header.Get("X-Out"), "two")
+			testenv.Same(t, "removed from the answer", a.header.Get("X-Internal"), "")
 		}},
 		{"redirect", "GET", "/redirect/x", nil, 302, "", "", func(t *testing.T, a answer) {
-			equal(t, "location", a.header.Get("Location"), "http://elsewhere.example.com/there")
+			testenv.Same(t, "location", a.header.Get("Location"), "http://elsewhere.example.com/there")
 		}},
 		{"prefix redirect", "GET", "/preredir/x", nil, 301, "", "", func(t *testing.T, a answer) {
-			equal(t, "location", a.header.Get("Location"), "http://elsewhere.example.com/moved/x")
+			testenv.Same(t, "location", a.header.Get("Location"), "http://elsewhere.example.com/moved/x")
 		}},
 		{"regex redirect", "GET", "/rxredir/x", nil, 301, "", "", func(t *testing.T, a answer) {
-			equal(t, "location", a.header.Get("Location"), "http://elsewhere.example.com/x/x")
+			testenv.Same(t, "location", a.header.Get("Location"), "http://elsewhere.example.com/x/x")
 		}},
 		{"timeout", "GET", "/slow/", nil, 504, "", "", nil},
 		{"preflight", "OPTIONS", "/cors/", []string{"Origin", "https://ok.example.com", "Access-Control-Request-Method", "PUT"}, 200, "", "", func(t *testing.T, a answer) {
-			equal(t, "origin", a.header.Get("Access-Control-Allow-Origin"), "https://ok.example.com")
-			equal(t, "methods", a.header.Get("Access-Control-Allow-Methods"), "GET, PUT")
-			equal(t, "age", a.header.Get("Access-Control-Max-Age"), "600")
-			equal(t, "credentials", a.header.Get("Access-Control-Allow-Credentials"), "true")
+			testenv.Same(t, "origin", a.header.Get("Access-Control-Allow-Origin"), "https://ok.example.com")
+			testenv.Same(t, "methods", a.header.Get("Access-Control-Allow-Methods"), "GET, PUT")
+			testenv.Same(t, "age", a.header.Get("Access-Control-Max-Age"), "600")
+			testenv.Same(t, "credentials", a.header.Get("Access-Control-Allow-Credentials"), "true")
 		}},
-		{"foreign origin", "GET", "/cors/", []string{"Origin", "https://bad.example.com"}, 200, "b", "/", func(t *testing.T, a answer) { equal(t, "origin", a.header.Get("Access-Control-Allow-Origin"), "") }},
-		{"HTTP/2 upstream", "GET", "/grpc/", nil, 200, "b", "/", func(t *testing.T, a answer) { equal(t, "protocol", a.echo.Proto, "HTTP/2.0") }},
+		{"foreign origin", "GET", "/cors/", []string{"Origin", "https://bad.example.com"}, 200, "b", "/", func(t *testing.T, a answer) {
+			testenv.Same(t, "origin", a.header.Get("Access-Control-Allow-Origin"), "")
+		}},
+		{"HTTP/2 upstream", "GET", "/grpc/", nil, 200, "b", "/", func(t *testing.T, a answer) { testenv.Same(t, "protocol", a.echo.Proto, "HTTP/2.0") }},
 		{"TLS upstream, verified", "GET", "/tls/", nil, 200, "tls", "/", nil},
 		{"endpoints", "GET", "/eds/x", nil, 200, "b", "/x", nil},
 		{"no endpoints", "GET", "/empty/", nil, 503, "", "", nil},
@@ -195,7 +197,7 @@ func TestFeatures(t *testing.T) {
 			if err != nil || got.status != 301 {
 				t.Fatalf("%d, %v", got.status, err)
 			}
-			equal(t, "location", got.header.Get("Location"), "https://tls.example.com/x?y=1")
+			testenv.Same(t, "location", got.header.Get("Location"), "https://tls.example.com/x?y=1")
 		}
 	})
 	overTLS := func(sni, host string, c *tls.Config) (answer, error) {
@@ -251,13 +253,6 @@ func TestFeatures(t *testing.T) {
 	})
 	if n := g.stat("listener_manager.lds.update_rejected"); n != 0 {
 		t.Errorf("Envoy rejected %d listener updates", n)
-	}
-}
-
-func equal(t *testing.T, what, got, want string) {
-	t.Helper()
-	if got != want {
-		t.Errorf("%s is %q, want %q", what, got, want)
 	}
 }
 

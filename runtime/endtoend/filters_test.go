@@ -150,13 +150,13 @@ func TestAuthentication(t *testing.T) {
 			}
 			switch a.status {
 			case 200:
-				equal(t, "told upstream", a.echo.Header.Get("X-User"), "alice")
-				equal(t, "kept from upstream", a.echo.Header.Get("X-Private"), "")
+				testenv.Same(t, "told upstream", a.echo.Header.Get("X-User"), "alice")
+				testenv.Same(t, "kept from upstream", a.echo.Header.Get("X-Private"), "")
 			case 302:
-				equal(t, "location", a.header.Get("Location"), "https://login.example.com/")
+				testenv.Same(t, "location", a.header.Get("Location"), "https://login.example.com/")
 			case 401:
-				equal(t, "told the client", a.header.Get("X-User"), "alice")
-				equal(t, "kept from the client", a.header.Get("X-Private"), "")
+				testenv.Same(t, "told the client", a.header.Get("X-User"), "alice")
+				testenv.Same(t, "kept from the client", a.header.Get("X-Private"), "")
 			}
 		})
 	}
@@ -330,7 +330,7 @@ func TestServicesOverGRPC(t *testing.T) {
 		}
 		select {
 		case got := <-j.logged:
-			equal(t, "log", got, c.path+" "+c.tenant)
+			testenv.Same(t, "log", got, c.path+" "+c.tenant)
 		case <-time.After(2 * time.Minute):
 			t.Error("nothing is logged")
 		}
@@ -377,12 +377,12 @@ func TestModuleFilters(t *testing.T) {
 		return resp, string(text)
 	}
 	r, text := send("small", "Accept-Encoding", "gzip")
-	equal(t, "encoding", r.Header.Get("Content-Encoding"), "gzip")
+	testenv.Same(t, "encoding", r.Header.Get("Content-Encoding"), "gzip")
 	if !strings.Contains(text, `"X-Lua":["ran"]`) {
 		t.Errorf("the script did not run: %s", text)
 	}
 	r, _ = send("small")
-	equal(t, "encoding without wish", r.Header.Get("Content-Encoding"), "")
+	testenv.Same(t, "encoding without wish", r.Header.Get("Content-Encoding"), "")
 	if r, _ = send("larger than ten bytes"); r.StatusCode != http.StatusRequestEntityTooLarge {
 		t.Errorf("large body: %d", r.StatusCode)
 	}

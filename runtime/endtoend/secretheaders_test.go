@@ -51,8 +51,8 @@ func testHeaderFromSecret(t *testing.T, args ...string) {
 	awaitValue(first)
 
 	password := "Basic " + base64.StdEncoding.EncodeToString([]byte("ann:password"))
-	equal(t, "the header after a password", get("/password", "authorization", password).echo.Header.Get("Authorization"), first)
-	equal(t, "the status without a password", fmt.Sprint(get("/password").status), "401")
+	testenv.Same(t, "the header after a password", get("/password", "authorization", password).echo.Header.Get("Authorization"), first)
+	testenv.Same(t, "the status without a password", fmt.Sprint(get("/password").status), "401")
 	redirect := get("/login")
 	granted, err := sendRequest(t, "GET", redirect.header.Get("Location"), "", nil)
 	if err != nil {
@@ -60,14 +60,14 @@ func testHeaderFromSecret(t *testing.T, args ...string) {
 	}
 	_, callback, _ := strings.Cut(granted.header.Get("Location"), ".test")
 	session := cookiesOf(get(callback, "Cookie", cookiesOf(redirect)))
-	equal(t, "the header after a login", get("/login", "Cookie", session).echo.Header.Get("Authorization"), first)
+	testenv.Same(t, "the header after a login", get("/login", "Cookie", session).echo.Header.Get("Authorization"), first)
 	get("/retry")
-	equal(t, "the headers of both tries", strings.Join(logged.of("/retry"), ","), first+","+first)
+	testenv.Same(t, "the headers of both tries", strings.Join(logged.of("/retry"), ","), first+","+first)
 	get("/mirrored")
 	testenv.Eventually(t, "the mirror gets the header", func() bool { return slices.Equal(mirror.of("/mirrored"), []string{first}) })
 	streams := openStreams(t, s.url(""), insecureFor("b.test"))
 	for _, stream := range streams {
-		equal(t, "the header of the "+stream.kind, stream.authorization, first)
+		testenv.Same(t, "the header of the "+stream.kind, stream.authorization, first)
 	}
 
 	changes := func(names ...string) (sum int) {
@@ -143,10 +143,10 @@ func TestHeaderFromSecretStaysInItsNamespace(t *testing.T) {
 			return status("/plain") == 200 && status("/main") == 200 && len(ours.of("/main")) > 0 && len(theirs.of("/main")) > 0
 		})
 		distinct := func(values []string) string { return strings.Join(slices.Compact(slices.Clone(values)), ",") }
-		equal(t, "the header of the team's route", distinct(ours.of("/main")), "of the team")
-		equal(t, "the header below the platform's policy", distinct(ours.of("/plain")), "client")
-		equal(t, "the header of the other team's canary", distinct(theirs.of("/main")), "client")
-		equal(t, "the status of a route that names the Secret of another namespace", fmt.Sprint(status("/borrowed")), "503")
+		testenv.Same(t, "the header of the team's route", distinct(ours.of("/main")), "of the team")
+		testenv.Same(t, "the header below the platform's policy", distinct(ours.of("/plain")), "client")
+		testenv.Same(t, "the header of the other team's canary", distinct(theirs.of("/main")), "client")
+		testenv.Same(t, "the status of a route that names the Secret of another namespace", fmt.Sprint(status("/borrowed")), "503")
 		for object, want := range map[string]string{"Mapping/shadow": "the mirror is omitted", "RoutePolicy/all": "other namespaces"} {
 			if got := g.diagnosticMessage("CH-ATTACH-050", object); !strings.Contains(got, want) {
 				t.Errorf("%s has the warning %q, want %q", object, got, want)

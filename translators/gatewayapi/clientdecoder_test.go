@@ -8,6 +8,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -104,8 +105,8 @@ func TestInvalidClientSettingsFailClosed(t *testing.T) {
 			for _, e := range settings.errors {
 				errors = append(errors, e.path+": "+e.message)
 			}
-			expect(t, "errors", strings.Join(errors, "\n"), c.errors)
-			expect(t, "failed settings", failedSettings(&settings), c.failed)
+			testenv.Equal(t, "errors", strings.Join(errors, "\n"), c.errors)
+			testenv.Equal(t, "failed settings", failedSettings(&settings), c.failed)
 		})
 	}
 }
@@ -116,8 +117,8 @@ func TestUnknownClientSettingListsTheSettings(t *testing.T) {
 	settings.read(clientFile(`ports: {80: {color: red, ipAllow: []}}`), gatewayWithClients(t))
 	const list = "the settings are bufferLimitBytes, clientAddressHeader, escapedSlashes, forwardedHeaders, headersWithUnderscores, healthPath, idleTimeout, " +
 		"maxRequestHeaders, maxRequestHeadersKB, mergeSlashes, proxyProtocol, resetInvalidStreams, stripTrailingHostDot, trustedHops, trustedProxies"
-	expect(t, "help for a setting of another place", settings.errors[0].help, "ipAllow is a setting in the spec of a RoutePolicy; "+list)
-	expect(t, "help", settings.errors[1].help, list)
+	testenv.Equal(t, "help for a setting of another place", settings.errors[0].help, "ipAllow is a setting in the spec of a RoutePolicy; "+list)
+	testenv.Equal(t, "help", settings.errors[1].help, list)
 }
 
 // A draft is the likely meaning of a rejected edit. The previous version is served only if it is not more open than the draft.
@@ -155,10 +156,10 @@ func TestDraftGuessesIntendedSettings(t *testing.T) {
 			draft.Previous = clientFile(c.previous)
 			var settings clientSettings
 			settings.read(draft, gatewayWithClients(t))
-			expect(t, "errors", len(settings.errors), 0)
-			expect(t, "failed settings", failedSettings(&settings), c.failed)
-			expect(t, "hops", settings.TrustedHops, c.hops)
-			expect(t, "ports", slices.Sorted(maps.Keys(settings.byPort)), c.ports)
+			testenv.Equal(t, "errors", len(settings.errors), 0)
+			testenv.Equal(t, "failed settings", failedSettings(&settings), c.failed)
+			testenv.Equal(t, "hops", settings.TrustedHops, c.hops)
+			testenv.Equal(t, "ports", slices.Sorted(maps.Keys(settings.byPort)), c.ports)
 		})
 	}
 }
@@ -168,6 +169,6 @@ func TestDraftWithoutItsFileHasPreviousSettings(t *testing.T) {
 	for key, want := range map[string]uint32{"client.yml": 1, "client.yaml": 2} {
 		draft := configMap("clients", key, "trustedHops: 2")
 		draft.Spec.(*snapshot.ConfigMap).Previous = clientFile("trustedHops: 1")
-		expect(t, "hops with the key "+key, readClientSettings(gatewayWithClients(t), viewOf(t, draft)).TrustedHops, want)
+		testenv.Equal(t, "hops with the key "+key, readClientSettings(gatewayWithClients(t), viewOf(t, draft)).TrustedHops, want)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -117,8 +118,8 @@ func TestCustomBackend(t *testing.T) {
 				c.edit(services[0])
 			}
 			out := lowerBackends(t, Options{ExternalNameBackends: !c.isDisabled}, "HTTPRoute", cmp.Or(c.refs, customRef), services...)
-			expect(t, "clusters", describeClusters(out.Clusters), c.clusters)
-			expect(t, "diagnostics", strings.TrimPrefix(messagesOf(out.Diagnostics), "spec.rules[0].backendRefs[0]: "), c.message)
+			testenv.Equal(t, "clusters", describeClusters(out.Clusters), c.clusters)
+			testenv.Equal(t, "diagnostics", strings.TrimPrefix(messagesOf(out.Diagnostics), "spec.rules[0].backendRefs[0]: "), c.message)
 		})
 	}
 }
@@ -130,7 +131,7 @@ func TestStreamRoutesHaveOwnClusterOfCustomBackend(t *testing.T) {
 	for _, kind := range []string{"HTTPRoute", "TCPRoute", "TLSRoute"} {
 		names[lowerBackends(t, Options{ExternalNameBackends: true}, kind, customRef, generatedService(0, "192.0.2.1")).Clusters[0].Name] = true
 	}
-	expect(t, "clusters", len(names), 3)
+	testenv.Equal(t, "clusters", len(names), 3)
 }
 
 func TestBackendTLSPolicyOfCustomBackend(t *testing.T) {
@@ -139,8 +140,8 @@ func TestBackendTLSPolicyOfCustomBackend(t *testing.T) {
 	for _, target := range []string{customRef, `{group: "", kind: Service, name: "nas:0"}`} {
 		policy := object(t, "BackendTLSPolicy", "nas", "targetRefs: ["+target+"], validation: {hostname: nas.test, wellKnownCACertificates: System}")
 		service, options := generatedService(0, "192.0.2.1"), Options{ExternalNameBackends: true}
-		expect(t, "cluster for "+target, describeClusters(lowerBackends(t, options, "HTTPRoute", customRef, service, policy).Clusters), cluster)
-		expect(t, "passthrough for "+target, describeClusters(lowerBackends(t, options, "TLSRoute", customRef, service, policy).Clusters), "static 192.0.2.1:5001")
+		testenv.Equal(t, "cluster for "+target, describeClusters(lowerBackends(t, options, "HTTPRoute", customRef, service, policy).Clusters), cluster)
+		testenv.Equal(t, "passthrough for "+target, describeClusters(lowerBackends(t, options, "TLSRoute", customRef, service, policy).Clusters), "static 192.0.2.1:5001")
 		if out := lowerFirst(t, frontEndWith(options), policy, service); out != nil {
 			t.Errorf("the policy for %s has the diagnostics %v", target, out.Diagnostics)
 		}

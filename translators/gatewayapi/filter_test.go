@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -47,7 +48,7 @@ func TestFilterBeforeExternalAuthIsReported(t *testing.T) {
 				want = "spec.rules[0].filters[1].externalAuth: an earlier filter changes " + c.header +
 					", but only after the call to the auth server; the server reads the client's value, and its own value is changed"
 			}
-			expect(t, "diagnostics", messagesOf(lowerRules(t, "{filters: ["+c.earlier+", "+authFilter(c.auth)+"], "+toWeb+"}", nil).Diagnostics), want)
+			testenv.Equal(t, "diagnostics", messagesOf(lowerRules(t, "{filters: ["+c.earlier+", "+authFilter(c.auth)+"], "+toWeb+"}", nil).Diagnostics), want)
 		})
 	}
 }
@@ -57,8 +58,8 @@ func TestExternalAuthOfBackendGuardsItsShare(t *testing.T) {
 	filter := authFilter(`protocol: GRPC, grpc: {allowedHeaders: ["x-*"]}, forwardBody: {maxSize: 0}`)
 	out := lowerRules(t, "{backendRefs: [{name: web, port: 80, filters: ["+filter+"]}]}", nil)
 	auth := out.Routes[0].Route.Features[0].ExternalAuth
-	expect(t, "headers, of which an empty list would send all", auth.RequestHeaders, []string{"authorization"})
-	expect(t, "body", auth.Body, nil)
+	testenv.Equal(t, "headers, of which an empty list would send all", auth.RequestHeaders, []string{"authorization"})
+	testenv.Equal(t, "body", auth.Body, nil)
 }
 
 func TestExtensionRef(t *testing.T) {
@@ -84,27 +85,27 @@ func TestExtensionRef(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			out := lowerRules(t, "{"+c.rule+"}", c.extensions)
-			expect(t, "condition", conditionOf(out.Status.Parents[0].Conditions, "ResolvedRefs"), c.resolved)
-			expect(t, "is served", out.Routes[0].Route.Forward != nil, c.isServed)
-			expect(t, "awaits a Wasm module", len(out.Diagnostics) > 0 && out.Diagnostics[0].Missing == snapshot.MissingModule, c.awaitsModule)
+			testenv.Equal(t, "condition", conditionOf(out.Status.Parents[0].Conditions, "ResolvedRefs"), c.resolved)
+			testenv.Equal(t, "is served", out.Routes[0].Route.Forward != nil, c.isServed)
+			testenv.Equal(t, "awaits a Wasm module", len(out.Diagnostics) > 0 && out.Diagnostics[0].Missing == snapshot.MissingModule, c.awaitsModule)
 		})
 	}
 
 	route := object(t, "HTTPRoute", "web", `rules: [{filters: [{type: ExtensionRef}, {type: CORS, extensionRef: {group: example.com, kind: Filter, name: b}},
 		{type: ExtensionRef, extensionRef: {group: example.com, kind: Filter, name: a}}]}]`)
-	expect(t, "references of the rules", Rules(route), []Rule{{ExtensionRefs: []snapshot.Ref{{}, {}, custom}}})
+	testenv.Equal(t, "references of the rules", Rules(route), []Rule{{ExtensionRefs: []snapshot.Ref{{}, {}, custom}}})
 }
 
 func TestHeaderSessionHasNoLifetime(t *testing.T) {
 	t.Parallel()
 	out := lowerRules(t, "{sessionPersistence: {type: Header, sessionName: X-S, absoluteTimeout: 1h, cookieConfig: {lifetimeType: Permanent}}, "+toWeb+"}", nil)
-	expect(t, "session", out.Routes[0].Route.Features[0].SessionPersistence, &ir.SessionPersistence{Header: "x-s"})
+	testenv.Equal(t, "session", out.Routes[0].Route.Features[0].SessionPersistence, &ir.SessionPersistence{Header: "x-s"})
 }
 
 func TestConditionListsEveryDroppedRule(t *testing.T) {
 	t.Parallel()
 	out := lowerRules(t, "{retry: {codes: [200]}}, {"+toWeb+"}, {retry: {codes: [300]}}", nil)
-	expect(t, "condition", conditionOf(out.Status.Parents[0].Conditions, "PartiallyInvalid"), "UnsupportedValue: Dropped Rule: "+
+	testenv.Equal(t, "condition", conditionOf(out.Status.Parents[0].Conditions, "PartiallyInvalid"), "UnsupportedValue: Dropped Rule: "+
 		"spec.rules[0].retry.codes[0]: 200 is not an error status code; spec.rules[2].retry.codes[0]: 300 is not an error status code")
 }
 
@@ -113,7 +114,7 @@ func TestPrefixReplacementOfBackendNeedsPrefixMatch(t *testing.T) {
 	const path = "{path: {type: ReplacePrefixMatch, replacePrefixMatch: /b}}"
 	for _, filter := range []string{"{type: URLRewrite, urlRewrite: " + path + "}", "{type: RequestRedirect, requestRedirect: " + path + "}"} {
 		out := lowerRules(t, "{matches: [{path: {type: Exact, value: /a}}], backendRefs: [{name: web, port: 80, filters: ["+filter+"]}]}", nil)
-		expect(t, filter, messagesOf(out.Diagnostics),
+		testenv.Equal(t, filter, messagesOf(out.Diagnostics),
 			"spec.rules[0].backendRefs: a prefix can be replaced only where the match has a PathPrefix; its requests get status 500")
 	}
 }
@@ -129,8 +130,8 @@ func TestValidRulesHaveNoDiagnostics(t *testing.T) {
 		"anchored regular expression":     `{matches: [{path: {type: RegularExpression, value: "^/a$"}}], ` + toWeb + "}",
 	} {
 		out := lowerRules(t, rules, extensions)
-		expect(t, "diagnostics of "+name, messagesOf(out.Diagnostics), "")
-		expect(t, "routes of "+name, len(out.Routes), 1)
+		testenv.Equal(t, "diagnostics of "+name, messagesOf(out.Diagnostics), "")
+		testenv.Equal(t, "routes of "+name, len(out.Routes), 1)
 	}
 }
 
@@ -138,11 +139,11 @@ func TestBackendWithOwnRouteKeepsRewriteOfRule(t *testing.T) {
 	t.Parallel()
 	out := lowerRules(t, `{filters: [{type: URLRewrite, urlRewrite: {hostname: a.test}}],
 		backendRefs: [{name: web, port: 80, filters: [{type: CORS, cors: {allowOrigins: ["*"]}}]}]}`, nil)
-	expect(t, "host", out.Routes[0].Route.Forward.HostRewrite, "a.test")
+	testenv.Equal(t, "host", out.Routes[0].Route.Forward.HostRewrite, "a.test")
 }
 
 func TestExactQueryValueTakesPrecedence(t *testing.T) {
 	t.Parallel()
 	out := lowerRules(t, "{matches: [{queryParams: [{name: a, type: RegularExpression, value: b}]}, {queryParams: [{name: a, value: b}]}], "+toWeb+"}", nil)
-	expect(t, "the exact match comes first", out.Routes[1].Order > out.Routes[0].Order, true)
+	testenv.Equal(t, "the exact match comes first", out.Routes[1].Order > out.Routes[0].Order, true)
 }

@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
@@ -86,11 +84,4 @@ func conditionOf(conditions []ir.Condition, kind string) string {
 		}
 	}
 	return ""
-}
-
-func expect[T any](t *testing.T, subject string, got, want T) {
-	t.Helper()
-	if d := cmp.Diff(want, got); d != "" {
-		t.Errorf("%s (-want +got):\n%s", subject, d)
-	}
 }

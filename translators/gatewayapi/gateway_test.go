@@ -7,6 +7,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -35,7 +36,7 @@ func TestOwnershipFollowsParents(t *testing.T) {
 		"{name: own}, {name: old}": Owned, "{kind: ListenerSet, name: set}": Adopted, "{name: other}": Foreign, "{name: absent}": Foreign,
 		"{kind: HTTPRoute, name: parent}": Foreign,
 	} {
-		expect(t, parents, OwnershipOf(object(t, "HTTPRoute", "web", "parentRefs: ["+parents+"]"), &options, v), want)
+		testenv.Equal(t, parents, OwnershipOf(object(t, "HTTPRoute", "web", "parentRefs: ["+parents+"]"), &options, v), want)
 	}
 }
 
@@ -48,21 +49,21 @@ func TestAdoptionIgnoresFieldsOfOtherController(t *testing.T) {
 	gateway := object(t, "Gateway", "edge", "gatewayClassName: old, addresses: [{value: 192.0.2.1}], listeners: ["+httpListener+"], "+
 		"infrastructure: {labels: {a: b}, network: private, "+parameters+"}")
 	out := lowerFirst(t, adopting(Options{Services: mainService()}), gateway)
-	expect(t, "diagnostics", messagesOf(out.Diagnostics), "spec.addresses: the class is adopted, so the addresses"+ignored+
+	testenv.Equal(t, "diagnostics", messagesOf(out.Diagnostics), "spec.addresses: the class is adopted, so the addresses"+ignored+
 		"\nspec.infrastructure.parametersRef: the class is adopted, so the parameters"+ignored+
 		"\nspec.infrastructure: the class is adopted, so the labels and annotations"+ignored)
-	expect(t, "condition", conditionOf(out.Status.Conditions, "Accepted"), "Accepted: the Gateway is accepted")
-	expect(t, "has its own ClusterIP Service", out.Status.Service.Internal && !out.Status.Service.Shared, true)
+	testenv.Equal(t, "condition", conditionOf(out.Status.Conditions, "Accepted"), "Accepted: the Gateway is accepted")
+	testenv.Equal(t, "has its own ClusterIP Service", out.Status.Service.Internal && !out.Status.Service.Shared, true)
 
 	route := object(t, "HTTPRoute", "web", "parentRefs: [{name: edge}]")
-	expect(t, "the route's parent is adopted", lowerFirst(t, adopting(Options{}), route, gateway).Status.Parents[0].Adopted, true)
+	testenv.Equal(t, "the route's parent is adopted", lowerFirst(t, adopting(Options{}), route, gateway).Status.Parents[0].Adopted, true)
 
 	class := func(id, more string) *ir.Fragments {
 		return lowerFirst(t, adopting(Options{}), object(t, "GatewayClass", id, "controllerName: example.com/other, "+more))
 	}
-	expect(t, "diagnostics of the class", messagesOf(class("/old", parameters).Diagnostics), "spec.parametersRef: the class is adopted, so the parameters"+ignored)
-	expect(t, "adopted class without parameters", class("/old", ""), nil)
-	expect(t, "foreign class", class("/other", parameters), nil)
+	testenv.Equal(t, "diagnostics of the class", messagesOf(class("/old", parameters).Diagnostics), "spec.parametersRef: the class is adopted, so the parameters"+ignored)
+	testenv.Equal(t, "adopted class without parameters", class("/old", ""), nil)
+	testenv.Equal(t, "foreign class", class("/other", parameters), nil)
 }
 
 func TestSeparateAdoptedAppliesOnlyToSharedAddress(t *testing.T) {
@@ -80,7 +81,7 @@ func TestSeparateAdoptedAppliesOnlyToSharedAddress(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			expect(t, "Service", lowerFirst(t, adopting(c.options), gateway).Sections[0].Service, c.want)
+			testenv.Equal(t, "Service", lowerFirst(t, adopting(c.options), gateway).Sections[0].Service, c.want)
 		})
 	}
 }
@@ -93,35 +94,35 @@ func TestSingleNamespaceIgnoresOtherNamespaces(t *testing.T) {
 	route := object(t, "HTTPRoute", "web", "parentRefs: [{name: edge, namespace: other}], rules: [{backendRefs: [{name: web, port: 80}]}]")
 	policy := object(t, "BackendTLSPolicy", "web", `targetRefs: [{group: "", kind: Service, name: web}], validation: {hostname: a.test, wellKnownCACertificates: System}`)
 	v := viewOf(t, other, own, route, policy, object(t, "Service", "web", "ports: [{port: 80}]"))
-	expect(t, "listeners of the watched Gateway", len(f.Lower(own, v).Sections), 1)
+	testenv.Equal(t, "listeners of the watched Gateway", len(f.Lower(own, v).Sections), 1)
 	for _, o := range []*snapshot.Object{other, route, policy} {
-		expect(t, o.Ref.String()+" is ignored", f.Lower(o, v) == nil, true)
+		testenv.Equal(t, o.Ref.String()+" is ignored", f.Lower(o, v) == nil, true)
 	}
-	expect(t, "the class has a status", f.Lower(v.Get(api.KindGatewayClass, "", "own"), v) != nil, true)
+	testenv.Equal(t, "the class has a status", f.Lower(v.Get(api.KindGatewayClass, "", "own"), v) != nil, true)
 }
 
 func TestObjectsWithoutDecodedSpecAreSkipped(t *testing.T) {
 	t.Parallel()
 	route := object(t, "HTTPRoute", "web", "parentRefs: [{name: edge}], rules: [{backendRefs: [{name: web, port: 80}]}]")
 	edge, undecoded := ownGatewayWith(t, "edge", "listeners: ["+httpListener+"]"), objecttest.WithSpec(api.KindGateway, "edge", nil)
-	expect(t, "route of such a Gateway", lowerFirst(t, frontEndWith(Options{}), route, undecoded), nil)
+	testenv.Equal(t, "route of such a Gateway", lowerFirst(t, frontEndWith(Options{}), route, undecoded), nil)
 	out := lowerFirst(t, frontEndWith(Options{}), route, edge, objecttest.WithSpec(snapshot.KindService, "web", nil))
-	expect(t, "route to such a Service", messagesOf(out.Diagnostics), "spec.rules[0].backendRefs[0]: Service app/web cannot be read")
+	testenv.Equal(t, "route to such a Service", messagesOf(out.Diagnostics), "spec.rules[0].backendRefs[0]: Service app/web cannot be read")
 
 	adopted := object(t, "Gateway", "adopted", "gatewayClassName: old, listeners: ["+httpListener+"]")
 	out = lowerFirst(t, adopting(Options{}), adopted, undecoded, objecttest.WithSpec(api.KindGatewayClass, "/old", nil))
-	expect(t, "listeners of such an adopted class", len(out.Sections), 1)
+	testenv.Equal(t, "listeners of such an adopted class", len(out.Sections), 1)
 }
 
 func TestGatewayWithoutListenersIsNotAccepted(t *testing.T) {
 	t.Parallel()
 	out := lowerFirst(t, frontEndWith(Options{}), ownGatewayWith(t, "edge", "listeners: []"))
-	expect(t, "Gateway", conditionOf(out.Status.Conditions, "Accepted"), "ListenersNotValid: the Gateway has no listeners")
+	testenv.Equal(t, "Gateway", conditionOf(out.Status.Conditions, "Accepted"), "ListenersNotValid: the Gateway has no listeners")
 	set := object(t, "ListenerSet", "set", "parentRef: {name: edge}, listeners: []")
 	out = lowerFirst(t, frontEndWith(Options{}), set, ownGatewayWith(t, "edge", allowsSets+"listeners: ["+httpListener+"]"))
-	expect(t, "ListenerSet", conditionOf(out.Status.Conditions, "Accepted"), "ListenersNotValid: the ListenerSet has no listeners")
+	testenv.Equal(t, "ListenerSet", conditionOf(out.Status.Conditions, "Accepted"), "ListenersNotValid: the ListenerSet has no listeners")
 	out = lowerFirst(t, frontEndWith(Options{}), set, ownGatewayWith(t, "edge", allowsSets+withClients+"listeners: ["+httpListener+"]"))
-	expect(t, "ListenerSet of a rejected Gateway", conditionOf(out.Status.Conditions, "Accepted"), "ParentNotAccepted: the Gateway is not accepted")
+	testenv.Equal(t, "ListenerSet of a rejected Gateway", conditionOf(out.Status.Conditions, "Accepted"), "ParentNotAccepted: the Gateway is not accepted")
 }
 
 func TestGatewayAddressFromRange(t *testing.T) {
@@ -139,8 +140,8 @@ func TestGatewayAddressFromRange(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			out := lowerFirst(t, frontEndWith(Options{Addresses: netip.MustParsePrefix(c.prefix)}), ownGatewayWith(t, "edge", c.spec))
-			expect(t, "diagnostics", messagesOf(out.Diagnostics), c.diagnostics)
-			expect(t, "condition", conditionOf(out.Status.Listeners[0].Conditions, "Programmed"), c.programmed)
+			testenv.Equal(t, "diagnostics", messagesOf(out.Diagnostics), c.diagnostics)
+			testenv.Equal(t, "condition", conditionOf(out.Status.Listeners[0].Conditions, "Programmed"), c.programmed)
 		})
 	}
 }
@@ -150,7 +151,7 @@ func TestReservedPorts(t *testing.T) {
 	options := emissary.Options{DiagService: "127.0.0.1:9001", ControlPorts: []uint32{9002}}
 	plain, withServices := New(emissary.New(options), Options{}), New(emissary.New(options), Options{Services: mainService()})
 	for port, want := range map[int32][]bool{80: {false, false}, 9001: {true, true}, 9002: {true, true}, ir.FirstBindPort: {false, true}} {
-		expect(t, "reserved without and with Services", []bool{plain.reserved("0.0.0.0", port), withServices.reserved("0.0.0.0", port)}, want)
+		testenv.Equal(t, "reserved without and with Services", []bool{plain.reserved("0.0.0.0", port), withServices.reserved("0.0.0.0", port)}, want)
 	}
 }
 
@@ -163,17 +164,17 @@ func TestListenerConflictsBetweenObjects(t *testing.T) {
 	first := createdAt(2, ownGatewayWith(t, "first", listeners))
 	second := createdAt(3, ownGatewayWith(t, "second", listeners))
 	out := lowerFirst(t, frontEndWith(Options{}), second, first)
-	expect(t, "newer Gateway", messagesOf(out.Diagnostics), lost)
-	expect(t, "help", out.Diagnostics[0].Help,
+	testenv.Equal(t, "newer Gateway", messagesOf(out.Diagnostics), lost)
+	testenv.Equal(t, "help", out.Diagnostics[0].Help,
 		"use another port or hostname, or give each Gateway its own Service with --gateway-service-template, as the chart does")
-	expect(t, "own Services", messagesOf(lowerFirst(t, frontEndWith(Options{Services: mainService()}), second, first).Diagnostics), "")
+	testenv.Equal(t, "own Services", messagesOf(lowerFirst(t, frontEndWith(Options{Services: mainService()}), second, first).Diagnostics), "")
 
 	adopted := createdAt(1, object(t, "Gateway", "adopted", "gatewayClassName: old, "+listeners))
-	expect(t, "older adopted Gateway", messagesOf(lowerFirst(t, adopting(Options{}), adopted, first).Diagnostics), lost)
+	testenv.Equal(t, "older adopted Gateway", messagesOf(lowerFirst(t, adopting(Options{}), adopted, first).Diagnostics), lost)
 
 	oldest := createdAt(1, ownGatewayWith(t, "oldest", allowsSets+"listeners: [{name: http, port: 81, protocol: HTTP}]"))
 	set := createdAt(3, object(t, "ListenerSet", "set", "parentRef: {name: oldest}, "+listeners))
-	expect(t, "new ListenerSet of an older Gateway", messagesOf(lowerFirst(t, frontEndWith(Options{}), set, oldest, first).Diagnostics), lost)
+	testenv.Equal(t, "new ListenerSet of an older Gateway", messagesOf(lowerFirst(t, frontEndWith(Options{}), set, oldest, first).Diagnostics), lost)
 }
 
 func TestForbiddenHostnameIsNotServed(t *testing.T) {
@@ -181,9 +182,9 @@ func TestForbiddenHostnameIsNotServed(t *testing.T) {
 	gateway := ownGatewayWith(t, "edge", "listeners: [{name: http, port: 80, protocol: HTTP, hostname: a.test}]")
 	gateway.ForbiddenHosts = map[string]bool{"a.test": true}
 	out := lowerFirst(t, frontEndWith(Options{}), gateway)
-	expect(t, "condition", conditionOf(out.Status.Listeners[0].Conditions, "Conflicted"), "HostnameConflict: the Tenants do not grant the hostname to this namespace")
-	expect(t, "served and rejected listeners", []int{len(out.Sections), len(out.RejectedSections)}, []int{0, 1})
-	expect(t, "diagnostics, which tenancy reports", messagesOf(out.Diagnostics), "")
+	testenv.Equal(t, "condition", conditionOf(out.Status.Listeners[0].Conditions, "Conflicted"), "HostnameConflict: the Tenants do not grant the hostname to this namespace")
+	testenv.Equal(t, "served and rejected listeners", []int{len(out.Sections), len(out.RejectedSections)}, []int{0, 1})
+	testenv.Equal(t, "diagnostics, which tenancy reports", messagesOf(out.Diagnostics), "")
 }
 
 func TestUnknownFieldClosesListenersThatItCovers(t *testing.T) {
@@ -191,17 +192,17 @@ func TestUnknownFieldClosesListenersThatItCovers(t *testing.T) {
 	const reason = "spec.tls.pin of Gateway/app/edge is not supported and could restrict access"
 	gateway := ownGatewayWith(t, "edge", allowsSets+"tls: {pin: a}, listeners: ["+httpListener+", {name: tls, port: 443, protocol: TLS, tls: {mode: Passthrough}}]")
 	out := lowerFirst(t, frontEndWith(Options{}), gateway)
-	expect(t, "closed", []string{out.Sections[0].Closed, out.Sections[1].Closed}, []string{"", reason})
-	expect(t, "HTTP listener", conditionOf(out.Status.Listeners[0].Conditions, "Accepted"), "Accepted: the listener is accepted")
+	testenv.Equal(t, "closed", []string{out.Sections[0].Closed, out.Sections[1].Closed}, []string{"", reason})
+	testenv.Equal(t, "HTTP listener", conditionOf(out.Status.Listeners[0].Conditions, "Accepted"), "Accepted: the listener is accepted")
 
 	set := object(t, "ListenerSet", "set", "parentRef: {name: edge}, listeners: ["+httpsListener("a", 444)+"]")
 	route := object(t, "HTTPRoute", "web", "parentRefs: [{kind: ListenerSet, name: set}]")
-	expect(t, "route below the Gateway's field", messagesOf(lowerFirst(t, frontEndWith(Options{}), route, set, gateway).Diagnostics),
+	testenv.Equal(t, "route below the Gateway's field", messagesOf(lowerFirst(t, frontEndWith(Options{}), route, set, gateway).Diagnostics),
 		"spec.parentRefs[0]: "+reason+", so this route fails closed on listener a")
 
 	set = object(t, "ListenerSet", "set", "parentRef: {name: edge}, listeners: [{name: a, port: 81, protocol: HTTP, filters: [a]}]")
 	gateway = ownGatewayWith(t, "edge", allowsSets+"listeners: ["+httpListener+"]")
-	expect(t, "route below the ListenerSet's field", messagesOf(lowerFirst(t, frontEndWith(Options{}), route, set, gateway).Diagnostics),
+	testenv.Equal(t, "route below the ListenerSet's field", messagesOf(lowerFirst(t, frontEndWith(Options{}), route, set, gateway).Diagnostics),
 		"spec.parentRefs[0]: spec.listeners[0].filters of ListenerSet/app/set is not supported and could restrict access, so this route fails closed on listener a")
 }
 
@@ -217,12 +218,12 @@ func TestGatewaySharesMainService(t *testing.T) {
 		"listeners: [" + shared + "], addresses: [{}, {value: 0.0.0.0}, {value: 127.0.0.1}]": true,
 	} {
 		out := lowerFirst(t, frontEndWith(Options{Services: mainService()}), ownGatewayWith(t, "edge", spec))
-		expect(t, spec, out.Status.Service.Shared, want)
+		testenv.Equal(t, spec, out.Status.Service.Shared, want)
 	}
 	gateway := ownGatewayWith(t, "edge", "infrastructure: {labels: {a: b}}, listeners: ["+shared+"]")
 	out := lowerFirst(t, frontEndWith(Options{Services: mainService()}), gateway)
-	expect(t, "labels", out.Status.Service.Labels, nil)
-	expect(t, "diagnostics", messagesOf(out.Diagnostics), "spec.infrastructure.labels: ignored: the Gateway shares the Service main and its address")
+	testenv.Equal(t, "labels", out.Status.Service.Labels, nil)
+	testenv.Equal(t, "diagnostics", messagesOf(out.Diagnostics), "spec.infrastructure.labels: ignored: the Gateway shares the Service main and its address")
 }
 
 func TestOwnServiceOfGateway(t *testing.T) {
@@ -237,17 +238,17 @@ func TestOwnServiceOfGateway(t *testing.T) {
 	}
 	out := lower(service)
 	s := out.Status.Service
-	expect(t, "ports", s.Ports, []ir.PortMapping{
+	testenv.Equal(t, "ports", s.Ports, []ir.PortMapping{
 		{Port: 80, Protocol: "TCP", BindPort: 62000}, {Port: 443, Protocol: "TCP"}, {Port: 443, Protocol: "UDP", BindPort: 62001}, {Port: 8001, Protocol: "TCP"},
 	})
-	expect(t, "listeners", len(out.Sections), 4)
-	expect(t, "addresses", s.Addresses, []string{"192.0.2.1"})
-	expect(t, "labels", s.Labels, map[string]string{})
-	expect(t, "annotations", s.Annotations, map[string]string{"team": "shop"})
+	testenv.Equal(t, "listeners", len(out.Sections), 4)
+	testenv.Equal(t, "addresses", s.Addresses, []string{"192.0.2.1"})
+	testenv.Equal(t, "labels", s.Labels, map[string]string{})
+	testenv.Equal(t, "annotations", s.Annotations, map[string]string{"team": "shop"})
 
 	embedded := *service
 	embedded.Parent = gateway
-	expect(t, "port of a Service in an annotation", lower(&embedded).Sections[0].BindPort, 0)
+	testenv.Equal(t, "port of a Service in an annotation", lower(&embedded).Sections[0].BindPort, 0)
 }
 
 func TestPoolOfClass(t *testing.T) {
@@ -257,13 +258,13 @@ func TestPoolOfClass(t *testing.T) {
 		return lowerFirst(t, frontEndWith(o), object(t, "Gateway", "edge", "gatewayClassName: pooled, listeners: [{name: http, port: 8080, protocol: HTTP}]"), class)
 	}
 	for _, invalid := range []string{`name: ""`, "name: internal, namespace: app"} {
-		expect(t, invalid, messagesOf(lower(Options{}, invalid).Diagnostics), `spec.gatewayClassName: GatewayClass "pooled" is not accepted, so the Gateway is not served`)
+		testenv.Equal(t, invalid, messagesOf(lower(Options{}, invalid).Diagnostics), `spec.gatewayClassName: GatewayClass "pooled" is not accepted, so the Gateway is not served`)
 	}
 	const unreachable = `a Gateway of pool "internal" receives requests only in an installation that gives each Gateway a Service`
 	out := lower(Options{}, "name: internal")
-	expect(t, "diagnostics without Services", messagesOf(out.Diagnostics), "spec.gatewayClassName: "+unreachable)
-	expect(t, "condition without Services", conditionOf(out.Status.Conditions, "Programmed"), "NoResources: "+unreachable)
+	testenv.Equal(t, "diagnostics without Services", messagesOf(out.Diagnostics), "spec.gatewayClassName: "+unreachable)
+	testenv.Equal(t, "condition without Services", conditionOf(out.Status.Conditions, "Programmed"), "NoResources: "+unreachable)
 	out = lower(Options{Services: mainService()}, "name: internal")
-	expect(t, "diagnostics with Services", messagesOf(out.Diagnostics), "")
-	expect(t, "shares the main Service", out.Status.Service.Shared, false)
+	testenv.Equal(t, "diagnostics with Services", messagesOf(out.Diagnostics), "")
+	testenv.Equal(t, "shares the main Service", out.Status.Service.Shared, false)
 }

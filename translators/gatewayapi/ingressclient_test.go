@@ -5,6 +5,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -50,17 +51,17 @@ func TestModuleResourceTakesPrecedenceOverClientSettings(t *testing.T) {
 				return messagesOf(ConfigureDefaultListeners(defaultsWith(api.KeyClientSettings, text), []*ir.ListenerFragment{l}, false))
 			}
 			l := defaultListener(8080)
-			expect(t, "diagnostics", configure(c.name+": "+c.value, l), "")
-			expect(t, "value", c.get(l), c.want)
+			testenv.Equal(t, "diagnostics", configure(c.name+": "+c.value, l), "")
+			testenv.Equal(t, "value", c.get(l), c.want)
 
 			l = defaultListener(8080)
 			c.setByModule(l)
 			ofModule := c.get(l)
-			expect(t, "diagnostics of another setting", configure("mergeSlashes: true", l), "")
-			expect(t, "value with another setting", c.get(l), ofModule)
-			expect(t, "diagnostics with the Module resource", configure(c.name+": "+c.value, l),
+			testenv.Equal(t, "diagnostics of another setting", configure("mergeSlashes: true", l), "")
+			testenv.Equal(t, "value with another setting", c.get(l), ofModule)
+			testenv.Equal(t, "diagnostics with the Module resource", configure(c.name+": "+c.value, l),
 				"data.client.yaml."+c.name+": has no effect: the equivalent key of the Module resource takes precedence")
-			expect(t, "value with the Module resource", c.get(l), ofModule)
+			testenv.Equal(t, "value with the Module resource", c.get(l), ofModule)
 		})
 	}
 }
@@ -70,7 +71,7 @@ func TestOtherClientSettingsKeepHopsOfModuleResource(t *testing.T) {
 	l := defaultListener(8080)
 	l.Chain.TrustedHops = 1
 	ConfigureDefaultListeners(defaultsWith(api.KeyClientSettings, "mergeSlashes: true"), []*ir.ListenerFragment{l}, false)
-	expect(t, "hops", l.Chain.TrustedHops, 1)
+	testenv.Equal(t, "hops", l.Chain.TrustedHops, 1)
 }
 
 func TestDefaultListenersForwardOnlyWrittenHeaders(t *testing.T) {
@@ -85,8 +86,8 @@ func TestDefaultListenersForwardOnlyWrittenHeaders(t *testing.T) {
 	} {
 		l := defaultListener(8080)
 		ConfigureDefaultListeners(defaultsWith(api.KeyClientSettings, text), []*ir.ListenerFragment{l}, false)
-		expect(t, "forwarded port for "+text, l.Chain.ForwardedPort, want)
-		expect(t, "HTTP settings for "+text, l.Chain.Settings, &ir.HTTPSettings{})
+		testenv.Equal(t, "forwarded port for "+text, l.Chain.ForwardedPort, want)
+		testenv.Equal(t, "HTTP settings for "+text, l.Chain.Settings, &ir.HTTPSettings{})
 	}
 }
 
@@ -119,9 +120,9 @@ func TestMistakesInClientSettingsOfIngresses(t *testing.T) {
 			t.Parallel()
 			defaults, l := defaultsWith("", ""), defaultListener(8080)
 			defaults.Spec = &c.config
-			expect(t, "diagnostics", messagesOf(ConfigureDefaultListeners(defaults, []*ir.ListenerFragment{l}, c.replaced)), c.want)
-			expect(t, "hops", l.Chain.TrustedHops, c.hops)
-			expect(t, "the client address is unknown", l.UnknownClientAddress, c.hasUnknownClientAddress)
+			testenv.Equal(t, "diagnostics", messagesOf(ConfigureDefaultListeners(defaults, []*ir.ListenerFragment{l}, c.replaced)), c.want)
+			testenv.Equal(t, "hops", l.Chain.TrustedHops, c.hops)
+			testenv.Equal(t, "the client address is unknown", l.UnknownClientAddress, c.hasUnknownClientAddress)
 		})
 	}
 }
@@ -132,6 +133,6 @@ func TestGatewayLacksProxiesOfIngresses(t *testing.T) {
 		"proxyProtocol: true": true, "ports: {8443: {trustedHops: 1}}": true, "trustedProxies: [10.0.0.0/8]": true, "trustedHops: 0": false,
 	} {
 		out := lowerFirst(t, frontEndWith(Options{}), ownGatewayWith(t, "edge", "listeners: ["+httpListener+"]"), defaultsWith(api.KeyClientSettings, text))
-		expect(t, text, out.Sections[0].LacksDefaultProxies, want)
+		testenv.Equal(t, text, out.Sections[0].LacksDefaultProxies, want)
 	}
 }

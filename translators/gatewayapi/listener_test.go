@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -22,7 +23,7 @@ func TestDiagnosticsOfListeners(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			out := lowerFirst(t, frontEndWith(Options{}), ownGatewayWith(t, "edge", c.spec), certificateSecret(t), clients("defaultListener: a"))
-			expect(t, "diagnostics", messagesOf(out.Diagnostics), c.want)
+			testenv.Equal(t, "diagnostics", messagesOf(out.Diagnostics), c.want)
 		})
 	}
 }
@@ -33,33 +34,33 @@ func TestListenerWithoutCAStaysAsClosedSection(t *testing.T) {
 	gateway := ownGatewayWith(t, "edge", "listeners: ["+httpsListener("a", 443)+"], "+
 		"tls: {frontend: {default: {validation: {caCertificateRefs: [{kind: ConfigMap, name: absent}]}}}}")
 	out := lowerFirst(t, frontEndWith(Options{}), gateway, certificateSecret(t))
-	expect(t, "reason", out.Sections[0].Closed, "no valid CA certificate for client validation")
-	expect(t, "TLS", out.Sections[0].TLS, nil)
-	expect(t, "condition", conditionOf(out.Status.Conditions, "Programmed"), "Invalid: not accepted: a")
+	testenv.Equal(t, "reason", out.Sections[0].Closed, "no valid CA certificate for client validation")
+	testenv.Equal(t, "TLS", out.Sections[0].TLS, nil)
+	testenv.Equal(t, "condition", conditionOf(out.Status.Conditions, "Programmed"), "Invalid: not accepted: a")
 }
 
 func TestUnknownAddressFieldRejectsGateway(t *testing.T) {
 	t.Parallel()
 	gateway := ownGatewayWith(t, "edge", "addresses: [{value: 192.0.2.1, routability: Private}], listeners: ["+httpListener+"]")
 	out := lowerFirst(t, frontEndWith(Options{}), gateway)
-	expect(t, "condition", conditionOf(out.Status.Conditions, "Accepted"), "Invalid: spec.addresses[0].routability is not supported and could restrict access")
-	expect(t, "served and rejected listeners", []int{len(out.Sections), len(out.RejectedSections)}, []int{0, 1})
-	expect(t, "addresses", out.Status.Addresses, nil)
+	testenv.Equal(t, "condition", conditionOf(out.Status.Conditions, "Accepted"), "Invalid: spec.addresses[0].routability is not supported and could restrict access")
+	testenv.Equal(t, "served and rejected listeners", []int{len(out.Sections), len(out.RejectedSections)}, []int{0, 1})
+	testenv.Equal(t, "addresses", out.Status.Addresses, nil)
 }
 
 func TestOwnServiceHasOnlyPortsOfListeners(t *testing.T) {
 	t.Parallel()
 	gateway := ownGatewayWith(t, "edge", withClients+"listeners: ["+httpsListener("a", 443)+", {name: b, port: 8080, protocol: HTTP}]")
 	out := lowerFirst(t, frontEndWith(Options{Services: mainService()}), gateway, certificateSecret(t), clients("forwardedHeaders: true"))
-	expect(t, "ports", out.Status.Service.Ports, []ir.PortMapping{{Port: 443, Protocol: "TCP"}, {Port: 8080, Protocol: "TCP"}})
-	expect(t, "forwarded port", out.Sections[1].Settings.ForwardedPort, 8080)
+	testenv.Equal(t, "ports", out.Status.Service.Ports, []ir.PortMapping{{Port: 443, Protocol: "TCP"}, {Port: 8080, Protocol: "TCP"}})
+	testenv.Equal(t, "forwarded port", out.Sections[1].Settings.ForwardedPort, 8080)
 }
 
 func TestCASecretMustBeInReach(t *testing.T) {
 	t.Parallel()
 	f := New(emissary.New(emissary.Options{CertsSingleNamespace: true}), Options{})
 	policy := object(t, "BackendTLSPolicy", "web", "validation: {hostname: a.test, "+caRefs+"}")
-	expect(t, "diagnostics", messagesOf(lowerFirst(t, f, policy, certificateSecret(t)).Diagnostics), "spec.validation.caCertificateRefs[0]: "+
+	testenv.Equal(t, "diagnostics", messagesOf(lowerFirst(t, f, policy, certificateSecret(t)).Diagnostics), "spec.validation.caCertificateRefs[0]: "+
 		"the Secret app/cert is out of reach: the setting certs-single-namespace limits Chancery to the Secrets of namespace default")
 }
 
@@ -67,7 +68,7 @@ func TestRouteOfForeignClassIsIgnored(t *testing.T) {
 	t.Parallel()
 	out := lowerFirst(t, frontEndWith(Options{}), object(t, "HTTPRoute", "web", "parentRefs: [{name: edge}]"),
 		object(t, "Gateway", "edge", "gatewayClassName: other, listeners: ["+httpListener+"]"), object(t, "GatewayClass", "/other", "controllerName: example.com/other"))
-	expect(t, "is ignored", out == nil, true)
+	testenv.Equal(t, "is ignored", out == nil, true)
 }
 
 func TestSameBackendTLSNeedsPolicyOnBothOrNeither(t *testing.T) {
@@ -75,7 +76,7 @@ func TestSameBackendTLSNeedsPolicyOnBothOrNeither(t *testing.T) {
 	v := viewOf(t, object(t, "BackendTLSPolicy", "a", `targetRefs: [{group: "", kind: Service, name: a}, {group: "", kind: Service, name: b, sectionName: tls}], `+
 		"validation: {hostname: a.test, wellKnownCACertificates: System}"))
 	a, b := snapshot.Ref{Kind: "Service", Namespace: "app", Name: "a"}, snapshot.Ref{Kind: "Service", Namespace: "app", Name: "b"}
-	expect(t, "both", SameBackendTLS(v, a, "http", b, "tls"), true)
-	expect(t, "only the first", SameBackendTLS(v, a, "http", b, "http"), false)
-	expect(t, "only the second", SameBackendTLS(v, b, "http", a, "http"), false)
+	testenv.Equal(t, "both", SameBackendTLS(v, a, "http", b, "tls"), true)
+	testenv.Equal(t, "only the first", SameBackendTLS(v, a, "http", b, "http"), false)
+	testenv.Equal(t, "only the second", SameBackendTLS(v, b, "http", a, "http"), false)
 }

@@ -2,6 +2,8 @@ package ir
 
 import (
 	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestResponseIsClassifiedByItsCause(t *testing.T) {
@@ -21,7 +23,7 @@ func TestResponseIsClassifiedByItsCause(t *testing.T) {
 		"404 of the gateway":     {DirectResponse{Status: 404, Reason: ReasonClearText}, true, NotBlocked},
 		"copy of the linker 421": {DirectResponse{Status: 421}, true, NotBlocked},
 	} {
-		expect(t, name, (&Route{Direct: &c.response, Own: c.own}).Blocking(), c.want)
+		testenv.Equal(t, name, (&Route{Direct: &c.response, Own: c.own}).Blocking(), c.want)
 	}
 }
 
@@ -36,7 +38,7 @@ func TestFixedResponseKeepsCORSOnlyForAPolicyOrAPreflight(t *testing.T) {
 		"policy without CORS": {Route{Direct: &DirectResponse{FromPolicy: true}}, "policy"},
 		"preflight":           {Route{CORS: &CORS{}, Direct: &DirectResponse{Replaces: &Route{}}}, "cors"},
 	} {
-		expect(t, name, holding(map[string]bool{"cors": c.route.HasFixedCORS(), "policy": c.route.HasPolicyResponse()}), c.want)
+		testenv.Equal(t, name, holding(map[string]bool{"cors": c.route.HasFixedCORS(), "policy": c.route.HasPolicyResponse()}), c.want)
 	}
 }
 
@@ -52,7 +54,7 @@ func TestReasonIsRestoredOnlyForTheSameResponse(t *testing.T) {
 	} {
 		r := &Route{Direct: c.copied}
 		r.RestoreReason(&Route{Direct: c.original})
-		expect(t, name, r.Direct, c.want)
+		testenv.Equal(t, name, r.Direct, c.want)
 	}
 }
 
@@ -71,7 +73,7 @@ func TestChallengeRouteServesNoOtherPath(t *testing.T) {
 		"regex match":    {Route{Match: Match{PathKind: PathRegex, Path: path}}, false},
 		"other path":     {Route{Match: Match{PathKind: PathPrefix, Path: "/"}}, false},
 	} {
-		expect(t, name, c.route.IsChallenge(), c.want)
+		testenv.Equal(t, name, c.route.IsChallenge(), c.want)
 	}
 }
 
@@ -89,7 +91,7 @@ func TestClosureCoversItsNamespacesUnlessAuthIsBypassed(t *testing.T) {
 		"own namespace":   {Closure{Namespaces: []string{"shop"}}, nil, true},
 		"other namespace": {Closure{Namespaces: []string{"bank"}}, nil, false},
 	} {
-		expect(t, name, c.closure.Covers(&Route{Origins: []Origin{{Namespace: "shop"}}, Filters: RouteFilters{FilterExtAuthz: c.auth}}), c.want)
+		testenv.Equal(t, name, c.closure.Covers(&Route{Origins: []Origin{{Namespace: "shop"}}, Filters: RouteFilters{FilterExtAuthz: c.auth}}), c.want)
 	}
 }
 
@@ -122,12 +124,12 @@ func TestCloseObjectsClosesTheirRoutesHostsMirrorsAndStreams(t *testing.T) {
 	}
 	var w Rewriter[struct{}]
 	first := w.CloseObjects(p, map[Origin]bool{denied[0]: true})
-	expect(t, "closed", closedParts(first), []string{"own denied", "mirrored denied", "hosted denied", "chain http", "chain tcp"})
+	testenv.Equal(t, "closed", closedParts(first), []string{"own denied", "mirrored denied", "hosted denied", "chain http", "chain tcp"})
 
 	second := w.CloseObjects(p, map[Origin]bool{denied[0]: true})
-	expect(t, "listeners keep their pointers", SameNodes(first.Listeners, second.Listeners), true)
-	expect(t, "route configurations keep their pointers", SameNodes(first.RouteConfigs, second.RouteConfigs), true)
-	expect(t, "other objects change nothing", w.CloseObjects(p, map[Origin]bool{{Name: "other"}: true}) == p, true)
+	testenv.Equal(t, "listeners keep their pointers", SameNodes(first.Listeners, second.Listeners), true)
+	testenv.Equal(t, "route configurations keep their pointers", SameNodes(first.RouteConfigs, second.RouteConfigs), true)
+	testenv.Equal(t, "other objects change nothing", w.CloseObjects(p, map[Origin]bool{{Name: "other"}: true}) == p, true)
 }
 
 func TestCloseAddressGuardsClosesOnlyTheSelectedRoutes(t *testing.T) {
@@ -145,5 +147,5 @@ func TestCloseAddressGuardsClosesOnlyTheSelectedRoutes(t *testing.T) {
 	}
 	got := new(Rewriter[struct{}]).CloseAddressGuards(p,
 		func(_ *Listener, c *FilterChain) bool { return c.Name != "b" }, func(_ *VirtualHost, r *Route) bool { return r.Name != "spared" })
-	expect(t, "closed", closedParts(got), []string{"guarded fail_closed", "chain a", "chain b", "chain tcp"})
+	testenv.Equal(t, "closed", closedParts(got), []string{"guarded fail_closed", "chain a", "chain b", "chain tcp"})
 }

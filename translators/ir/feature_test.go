@@ -3,18 +3,12 @@ package ir
 import (
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
-)
 
-func expect[T any](t *testing.T, name string, got, want T) {
-	t.Helper()
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("%s:\n got %#v\nwant %#v", name, got, want)
-	}
-}
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
+)
 
 // holding returns the names of the predicates that are true, sorted and separated by spaces.
 func holding(predicates map[string]bool) string {
@@ -49,7 +43,7 @@ func TestFeatureDescription(t *testing.T) {
 		"authorization: deny claim group=ops and address in 192.0.2.0/24":                       {Authorization: &Authorization{Deny: []AuthorizationRule{two}}},
 		"authorization: allow claim group=ops or (claim group=ops and address in 192.0.2.0/24)": {Authorization: &Authorization{Allow: []AuthorizationRule{one, two}}},
 	} {
-		expect(t, "description", f.String(), want)
+		testenv.Equal(t, "description", f.String(), want)
 	}
 }
 
@@ -76,7 +70,7 @@ func TestFeatureClassification(t *testing.T) {
 		"custom guard":       {&Feature{Custom: &CustomFilter{Guard: true}}, "controls"},
 	} {
 		f := c.feature
-		expect(t, name, holding(map[string]bool{
+		testenv.Equal(t, name, holding(map[string]bool{
 			"authenticates": f.AlwaysAuthenticates(), "byAddress": f.GuardsByAddress(), "controls": f.ControlsAccess(), "onlyDenies": f.OnlyDenies(),
 		}), c.want)
 	}
@@ -84,7 +78,7 @@ func TestFeatureClassification(t *testing.T) {
 		rules *Authorization
 		want  bool
 	}{"nil": {nil, false}, "claims": {&Authorization{Allow: byClaim}, false}, "addresses": {&Authorization{Deny: byAddress}, true}} {
-		expect(t, name+" reads the address", c.rules.ReadsAddress(), c.want)
+		testenv.Equal(t, name+" reads the address", c.rules.ReadsAddress(), c.want)
 	}
 }
 
@@ -105,29 +99,29 @@ func TestRouteListsTheClustersAndSecretsOfItsGuards(t *testing.T) {
 		"login":            {Feature{OIDC: plain}, []string{"token"}, []string{"client"}},
 		"discovered login": {Feature{OIDC: &full}, []string{"token", "issuer"}, []string{"client", "cookie"}},
 	} {
-		expect(t, name, (&Route{Features: []*Feature{&c.feature}}).Clusters(), c.clusters)
+		testenv.Equal(t, name, (&Route{Features: []*Feature{&c.feature}}).Clusters(), c.clusters)
 		var secrets []string
 		for _, s := range c.feature.Traits().Secrets {
 			secrets = append(secrets, s.Name)
 		}
-		expect(t, name, secrets, c.secrets)
+		testenv.Equal(t, name, secrets, c.secrets)
 	}
 	forward := &Forward{Clusters: []WeightedCluster{{Cluster: "web"}}, Mirrors: []Mirror{{Cluster: "copy"}}}
-	expect(t, "backends", (&Route{Forward: forward}).Clusters(), []string{"web", "copy"})
+	testenv.Equal(t, "backends", (&Route{Forward: forward}).Clusters(), []string{"web", "copy"})
 }
 
 func TestLoginCallbackIsBelowThePrefix(t *testing.T) {
 	t.Parallel()
 	for kind, want := range map[PathKind]string{PathPrefix: "/a/oauth2/callback", PathSegments: "/a/oauth2/callback", PathRegex: "/oauth2/callback"} {
 		got, _ := new(OIDC).Paths(&Match{PathKind: kind, Path: "/a/"})
-		expect(t, string(kind), got, want)
+		testenv.Equal(t, string(kind), got, want)
 	}
 }
 
 func TestOnlyExternalAuthKeepsTheHeadersOfEnvoy(t *testing.T) {
 	t.Parallel()
-	expect(t, "guard", new(ExternalAuth).KeepsHeader("X-Request-ID"), true)
-	expect(t, "no guard", (*ExternalAuth)(nil).KeepsHeader("X-Request-ID"), false)
+	testenv.Equal(t, "guard", new(ExternalAuth).KeepsHeader("X-Request-ID"), true)
+	testenv.Equal(t, "no guard", (*ExternalAuth)(nil).KeepsHeader("X-Request-ID"), false)
 }
 
 func TestAuthorizationReadsOnlyTrustedIdentities(t *testing.T) {
@@ -172,10 +166,10 @@ func TestAuthorizationReadsOnlyTrustedIdentities(t *testing.T) {
 		f := &Feature{Authorization: &Authorization{Allow: []AuthorizationRule{rule}, Trusts: trusted}, Origins: own}
 		sources, err := f.IdentitySources(c.guards)
 		if c.want != "" {
-			expect(t, name, fmt.Sprint(err), "authorization of RoutePolicy/shop/p reads "+c.want)
+			testenv.Equal(t, name, fmt.Sprint(err), "authorization of RoutePolicy/shop/p reads "+c.want)
 			continue
 		}
-		expect(t, name, err, nil)
-		expect(t, name, append(sources.Tokens, sources.Headers[c.header]...), c.guards[:1])
+		testenv.Equal(t, name, err, nil)
+		testenv.Equal(t, name, append(sources.Tokens, sources.Headers[c.header]...), c.guards[:1])
 	}
 }

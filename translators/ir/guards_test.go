@@ -3,6 +3,8 @@ package ir
 import (
 	"net/netip"
 	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestRouteCanLeaveOutTheServicesOfItsChain(t *testing.T) {
@@ -21,10 +23,10 @@ func TestRouteCanLeaveOutTheServicesOfItsChain(t *testing.T) {
 		"no descriptors": {Route{Filters: RouteFilters{FilterRateLimit: &RateLimitRoute{}}}, Guards{Auth: auth}},
 		"descriptors":    {Route{Filters: RouteFilters{FilterRateLimit: &RateLimitRoute{Descriptors: descriptors}}}, Guards{Auth: auth, RateLimit: limit, Descriptors: descriptors}},
 	} {
-		expect(t, name, GuardsOf(chain, &c.route), c.want)
+		testenv.Equal(t, name, GuardsOf(chain, &c.route), c.want)
 	}
 	lists := []*Feature{{Addresses: &AddressRules{Allow: office}}}
-	expect(t, "TCP", GuardsOf(&FilterChain{TCP: &TCPChain{Features: lists}}, nil), Guards{Features: lists})
+	testenv.Equal(t, "TCP", GuardsOf(&FilterChain{TCP: &TCPChain{Features: lists}}, nil), Guards{Features: lists})
 }
 
 func TestGuardsAuthenticateOrClose(t *testing.T) {
@@ -38,7 +40,7 @@ func TestGuardsAuthenticateOrClose(t *testing.T) {
 		"JWT":              {Guards{Features: []*Feature{{JWT: &JWT{}}}}, "authenticated"},
 		"closed addresses": {Guards{Addresses: &AddressRules{Closed: "why"}}, "closed"},
 	} {
-		expect(t, name, holding(map[string]bool{"authenticated": c.guards.Authenticated(), "closed": c.guards.Closed()}), c.want)
+		testenv.Equal(t, name, holding(map[string]bool{"authenticated": c.guards.Authenticated(), "closed": c.guards.Closed()}), c.want)
 	}
 }
 
@@ -56,7 +58,7 @@ func TestListenerTrustsAProxyUnlessItOverwritesTheScheme(t *testing.T) {
 		"no settings":           {&HTTPChain{}, false, true},
 		"no chain":              {nil, false, true},
 	} {
-		expect(t, name, (&Listener{ProxyProtocol: c.proxyProtocol}).TrustsProxy(c.chain), c.want)
+		testenv.Equal(t, name, (&Listener{ProxyProtocol: c.proxyProtocol}).TrustsProxy(c.chain), c.want)
 	}
 }
 
@@ -79,16 +81,16 @@ func TestRouteDependsOnTheAddressOnlyIfThatCanRejectIt(t *testing.T) {
 		"global list":          {Route{}, listed, true},
 		"own response":         {Route{Own: true}, listed, false},
 	} {
-		expect(t, name, c.route.DependsOnAddress(&FilterChain{HTTP: c.chain}), c.want)
+		testenv.Equal(t, name, c.route.DependsOnAddress(&FilterChain{HTTP: c.chain}), c.want)
 	}
 }
 
 func TestRangeComparesThePeerOrTheClient(t *testing.T) {
 	t.Parallel()
 	inside, outside := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("198.51.100.1")
-	expect(t, "client range", InRanges(office, inside, outside), false)
-	expect(t, "peer range", InRanges([]AddressRange{{Prefix: "192.0.2.0", Bits: 24, Peer: true}}, inside, outside), true)
-	expect(t, "0.0.0.0/0 is a placeholder", AddressRange{Prefix: "0.0.0.0"}.IsPlaceholder(), false)
+	testenv.Equal(t, "client range", InRanges(office, inside, outside), false)
+	testenv.Equal(t, "peer range", InRanges([]AddressRange{{Prefix: "192.0.2.0", Bits: 24, Peer: true}}, inside, outside), true)
+	testenv.Equal(t, "0.0.0.0/0 is a placeholder", AddressRange{Prefix: "0.0.0.0"}.IsPlaceholder(), false)
 }
 
 func TestClientsAreVerifiedOnlyIfATrustedCertificateIsRequired(t *testing.T) {
@@ -102,7 +104,7 @@ func TestClientsAreVerifiedOnlyIfATrustedCertificateIsRequired(t *testing.T) {
 		"no CA":     {DownstreamTLS{RequireClientCertificate: true}, false},
 		"untrusted": {DownstreamTLS{RequireClientCertificate: true, Validation: "ca", AcceptUntrusted: true}, false},
 	} {
-		expect(t, name, c.tls.VerifiesClients(), c.want)
+		testenv.Equal(t, name, c.tls.VerifiesClients(), c.want)
 	}
 }
 
@@ -115,7 +117,7 @@ func TestPolicyRestrictsOrBlocks(t *testing.T) {
 		policy RoutePolicy
 		want   string
 	}{"closed": {RoutePolicy{Closed: true}, "restricts"}, "hidden path": {responds(404), "blocks"}, "maintenance": {responds(503), ""}} {
-		expect(t, name, holding(map[string]bool{"restricts": c.policy.Restricts(), "blocks": c.policy.Blocks()}), c.want)
+		testenv.Equal(t, name, holding(map[string]bool{"restricts": c.policy.Restricts(), "blocks": c.policy.Blocks()}), c.want)
 	}
 }
 
@@ -123,8 +125,8 @@ func TestGuardsCombineOnlyIfBothApply(t *testing.T) {
 	t.Parallel()
 	both := &Feature{OIDC: &OIDC{}}
 	login, token := PolicyGuard{Name: "oidc", Combined: both, CombinesWith: "jwt"}, PolicyGuard{Name: "jwt"}
-	expect(t, "alone", CombineGuards([]PolicyGuard{login}), []PolicyGuard{login})
-	expect(t, "both", CombineGuards([]PolicyGuard{token, login}), []PolicyGuard{{Name: "oidc", Feature: both, Combined: both, CombinesWith: "jwt"}})
+	testenv.Equal(t, "alone", CombineGuards([]PolicyGuard{login}), []PolicyGuard{login})
+	testenv.Equal(t, "both", CombineGuards([]PolicyGuard{token, login}), []PolicyGuard{{Name: "oidc", Feature: both, Combined: both, CombinesWith: "jwt"}})
 }
 
 func TestHostRestrictsUnlessItServesEveryRouteInClearText(t *testing.T) {
@@ -136,7 +138,7 @@ func TestHostRestrictsUnlessItServesEveryRouteInClearText(t *testing.T) {
 		"closed":   {Insecure: InsecureRoute, Closed: "why"},
 		"selector": {Insecure: InsecureRoute, Select: map[string]string{}},
 	} {
-		expect(t, name, h.Restricts(), name != "open")
+		testenv.Equal(t, name, h.Restricts(), name != "open")
 	}
 }
 
@@ -151,8 +153,8 @@ func TestNormalizationOnlyTightensUnderscores(t *testing.T) {
 		"reject":           {Normalization{RejectUnderscores: true}, "DROP_HEADER", "REJECT_REQUEST"},
 		"global rejection": {Normalization{DropUnderscores: true}, "REJECT_REQUEST", "REJECT_REQUEST"},
 	} {
-		expect(t, name, c.port.Tighten(&HTTPSettings{HeadersWithUnderscoresAction: c.global}).HeadersWithUnderscoresAction, c.want)
+		testenv.Equal(t, name, c.port.Tighten(&HTTPSettings{HeadersWithUnderscoresAction: c.global}).HeadersWithUnderscoresAction, c.want)
 	}
 	shared := &HTTPSettings{}
-	expect(t, "unchanged settings keep their pointer", Normalization{}.Tighten(shared) == shared, true)
+	testenv.Equal(t, "unchanged settings keep their pointer", Normalization{}.Tighten(shared) == shared, true)
 }

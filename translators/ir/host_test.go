@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"regexp"
 	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func hostCondition(kind ValueKind, value string) ValueMatch {
@@ -56,7 +58,7 @@ func TestHostConditionIsDecoded(t *testing.T) {
 			if h.Dot {
 				got += " or a dot"
 			}
-			expect(t, string(kind)+" "+value, got, want)
+			testenv.Equal(t, string(kind)+" "+value, got, want)
 		}
 	}
 }
@@ -76,7 +78,7 @@ func TestHostsOnNarrowsTheDomains(t *testing.T) {
 		"inverted":       {inverted(a), []string{"*"}, []string{"*"}},
 		"other header":   {ValueMatch{Name: "x-host", Kind: ValueExact, Value: "a.test"}, []string{"*"}, []string{"*"}},
 	} {
-		expect(t, name, (&Match{Headers: []ValueMatch{c.condition}}).HostsOn(c.domains), c.want)
+		testenv.Equal(t, name, (&Match{Headers: []ValueMatch{c.condition}}).HostsOn(c.domains), c.want)
 	}
 }
 
@@ -154,8 +156,8 @@ func TestRouteIsShadowedOnlyIfAllItsRequestsMatchEarlier(t *testing.T) {
 		} else if by != nil {
 			got = portless
 		}
-		expect(t, name, got, c.want)
-		expect(t, name+" covers", search.Covers(v.Routes[0], v.Routes[1]), c.want != none)
+		testenv.Equal(t, name, got, c.want)
+		testenv.Equal(t, name+" covers", search.Covers(v.Routes[0], v.Routes[1]), c.want != none)
 	}
 }
 
@@ -179,7 +181,7 @@ func TestShadowSearchKnowsThePortsOfARoute(t *testing.T) {
 		"any labels":      {[]string{"a.b.test"}, false, []ValueMatch{hostCondition(ValueSuffix, ".test")}, WithoutPort},
 	} {
 		search := NewShadowSearch(&VirtualHost{Domains: c.domains}, c.ignorePort, nil)
-		expect(t, name, search.Ports(&Route{Match: Match{Headers: c.headers}}), c.want)
+		testenv.Equal(t, name, search.Ports(&Route{Match: Match{Headers: c.headers}}), c.want)
 	}
 }
 
@@ -209,7 +211,7 @@ func TestShadowSearchFollowsItsOptions(t *testing.T) {
 		search := NewShadowSearch(&VirtualHost{Domains: c.domains, Routes: c.routes}, true, func(r *Route) bool { return r.Name != "ignored" })
 		search.Assume = func(c ValueMatch, _, _ *Route) bool { return c.Name == secure.Name }
 		by, _ := search.Find(len(c.routes) - 1)
-		expect(t, name, cmp.Or(by, &Route{}).Name, c.want)
+		testenv.Equal(t, name, cmp.Or(by, &Route{}).Name, c.want)
 	}
 }
 
@@ -230,7 +232,7 @@ func TestRegexCoversPathsOnlyWithAnOpenEnd(t *testing.T) {
 		"word boundary":        {`/a\b.*`, pathSet{PathPrefix, "/a", false}, false},
 		"invalid":              {`(`, pathSet{PathExact, "(", false}, false},
 	} {
-		expect(t, name, parseRegexCover(c.pattern).coversPaths(c.paths), c.want)
+		testenv.Equal(t, name, parseRegexCover(c.pattern).coversPaths(c.paths), c.want)
 	}
 }
 
@@ -246,7 +248,7 @@ func TestPathSpellingsIncludeEscapedForms(t *testing.T) {
 		"escaped delimiter": {Match{PathKind: PathExact, Path: "/a:b"}, "/a%3Ab", true},
 		"other case":        {Match{PathKind: PathExact, Path: "/a"}, "/A", false},
 	} {
-		expect(t, name, regexp.MustCompile("^(?:"+c.match.PathSpellings()+")$").MatchString(c.path), c.want)
+		testenv.Equal(t, name, regexp.MustCompile("^(?:"+c.match.PathSpellings()+")$").MatchString(c.path), c.want)
 	}
 }
 
@@ -263,7 +265,7 @@ func TestMatchDoesNotCoverWiderRequests(t *testing.T) {
 		"one case and any":    {Match{PathKind: PathPrefix, Path: "/a"}, Match{PathKind: PathPrefix, Path: "/a", IgnoreCase: true}, false},
 		"prefix and segments": {Match{PathKind: PathPrefix, Path: "/a"}, Match{PathKind: PathSegments, Path: "/a"}, true},
 	} {
-		expect(t, name, c.wide.Covers(&c.narrow), c.want)
+		testenv.Equal(t, name, c.wide.Covers(&c.narrow), c.want)
 	}
 }
 
@@ -271,7 +273,7 @@ func TestHostConditionIsCertainOnlyIfItIsExactAndIgnoresCase(t *testing.T) {
 	t.Parallel()
 	for pattern, want := range map[string]PortSet{`(?i)a\.test`: WithoutPort, `a\.test`: 0, `(?i)a\.test(:80)?`: 0} {
 		h := new(hostCondition(ValueRegex, pattern)).Host()
-		expect(t, pattern, h.Certain(), want)
+		testenv.Equal(t, pattern, h.Certain(), want)
 	}
-	expect(t, "single literal", new(hostCondition(ValueRegex, `a\.test`)).Host().Name, "a.test")
+	testenv.Equal(t, "single literal", new(hostCondition(ValueRegex, `a\.test`)).Host().Name, "a.test")
 }

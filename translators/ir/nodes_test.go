@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestChangesYieldsEachNameWhosePointerDiffers(t *testing.T) {
@@ -20,9 +22,9 @@ func TestChangesYieldsEachNameWhosePointerDiffers(t *testing.T) {
 	for old, now := range Changes(before, after) {
 		got = append(got, cmp.Or(old, &Cluster{}).Name+">"+cmp.Or(now, &Cluster{}).Name)
 	}
-	expect(t, "changes", got, []string{"a>", ">b", "d>d", ">e"})
-	expect(t, "inserted name", Insert(before, &Cluster{Name: "b"}), []*Cluster{before[0], {Name: "b"}, kept, before[2]})
-	expect(t, "existing name", Insert(before, &Cluster{Name: "c", Port: 1}), before)
+	testenv.Equal(t, "changes", got, []string{"a>", ">b", "d>d", ">e"})
+	testenv.Equal(t, "inserted name", Insert(before, &Cluster{Name: "b"}), []*Cluster{before[0], {Name: "b"}, kept, before[2]})
+	testenv.Equal(t, "existing name", Insert(before, &Cluster{Name: "c", Port: 1}), before)
 }
 
 func TestIteratorsStopAtABreak(t *testing.T) {
@@ -43,7 +45,7 @@ func TestIteratorsStopAtABreak(t *testing.T) {
 			calls++
 			return false
 		})
-		expect(t, name, calls, 1)
+		testenv.Equal(t, name, calls, 1)
 	}
 }
 
@@ -51,8 +53,8 @@ func TestRouteComparerComparesFeaturesByContent(t *testing.T) {
 	t.Parallel()
 	limited := func(size int64) *Route { return &Route{Features: []*Feature{{BodyLimit: &BodyLimit{MaxBytes: size}}}} }
 	var c RouteComparer
-	expect(t, "same limit", c.Equal(limited(1), limited(1)), true)
-	expect(t, "other limit", c.Equal(limited(1), limited(2)), false)
+	testenv.Equal(t, "same limit", c.Equal(limited(1), limited(1)), true)
+	testenv.Equal(t, "other limit", c.Equal(limited(1), limited(2)), false)
 }
 
 func TestClusterMapHasTheServedClusters(t *testing.T) {
@@ -73,15 +75,15 @@ func TestClusterMapHasTheServedClusters(t *testing.T) {
 `},
 	} {
 		var out strings.Builder
-		expect(t, name, WriteClusterMap(&out, p, ResourceSet{TypeCluster: c.served}), nil)
-		expect(t, name, out.String(), c.want)
+		testenv.Equal(t, name, WriteClusterMap(&out, p, ResourceSet{TypeCluster: c.served}), nil)
+		testenv.Equal(t, name, out.String(), c.want)
 	}
 }
 
 func TestHealthCheckProtocol(t *testing.T) {
 	t.Parallel()
 	for want, h := range map[string]HealthCheck{"http": {HTTP: &HTTPHealthCheck{}}, "grpc": {GRPC: &GRPCHealthCheck{}}, "tcp": {TCP: true}} {
-		expect(t, want, h.Protocol(), want)
+		testenv.Equal(t, want, h.Protocol(), want)
 	}
 }
 
@@ -89,30 +91,30 @@ func TestMapBackendsVisitsTheBackendAndItsStandby(t *testing.T) {
 	t.Parallel()
 	pods := func(c *Cluster) *Cluster { return &Cluster{EndpointSet: c.EndpointSet + "/pods"} }
 	for set, want := range map[string]string{"k8s/n/a/80": "k8s/n/a/80/pods", "k8s/n/a/80/or:k8s/n/b/80": "k8s/n/a/80/pods/or:k8s/n/b/80/pods"} {
-		expect(t, set, (&Cluster{EndpointSet: set}).MapBackends(pods).EndpointSet, want)
+		testenv.Equal(t, set, (&Cluster{EndpointSet: set}).MapBackends(pods).EndpointSet, want)
 	}
 	_, isConsul := ParseConsulSet("k8s/n/a/80")
-	expect(t, "the set of a Service belongs to Consul", isConsul, false)
+	testenv.Equal(t, "the set of a Service belongs to Consul", isConsul, false)
 }
 
 func TestRouteConfigIsFoundByItsServedName(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]bool{"https-a": true, "https-a" + GuardsMark + "1": true, "https-" + SharedConfigMark + "1": true, "https-": false} {
-		expect(t, name, (&RouteConfig{Name: "https-a"}).ServedAs(name), want)
+		testenv.Equal(t, name, (&RouteConfig{Name: "https-a"}).ServedAs(name), want)
 	}
 }
 
 func TestBindPortRangeIsInclusive(t *testing.T) {
 	t.Parallel()
 	for port, want := range map[int]bool{61999: false, 62000: true, 64999: true, 65000: false} {
-		expect(t, fmt.Sprint(port), IsBindPort(port), want)
+		testenv.Equal(t, fmt.Sprint(port), IsBindPort(port), want)
 	}
 }
 
 func TestRegexLimitHasADefault(t *testing.T) {
 	t.Parallel()
 	for bootstrap, want := range map[*Bootstrap]uint32{nil: 200, {}: 200, {RegexMaxSize: 300}: 300} {
-		expect(t, fmt.Sprint(bootstrap), bootstrap.RegexLimit(), want)
+		testenv.Equal(t, fmt.Sprint(bootstrap), bootstrap.RegexLimit(), want)
 	}
 }
 
@@ -120,7 +122,7 @@ func TestJoinAddsEachEndpointRequestOnce(t *testing.T) {
 	t.Parallel()
 	f := &Fragments{EndpointSets: []EndpointRequest{{Name: "a"}}}
 	f.Join(&Fragments{EndpointSets: []EndpointRequest{{Name: "a"}, {Name: "b"}}})
-	expect(t, "requests", f.EndpointSets, []EndpointRequest{{Name: "a"}, {Name: "b"}})
+	testenv.Equal(t, "requests", f.EndpointSets, []EndpointRequest{{Name: "a"}, {Name: "b"}})
 }
 
 func TestDefaultTimeoutMovesToTheTryUnlessThatCouldResend(t *testing.T) {
@@ -138,30 +140,30 @@ func TestDefaultTimeoutMovesToTheTryUnlessThatCouldResend(t *testing.T) {
 	} {
 		c.route.Defaults = defaults
 		c.route.Forward.TimeoutMillis = 3000
-		expect(t, name, c.route.EffectiveForward().TimeoutMillis, c.timeout)
+		testenv.Equal(t, name, c.route.EffectiveForward().TimeoutMillis, c.timeout)
 	}
-	expect(t, "no backend", (&Route{Defaults: defaults}).EffectiveForward(), nil)
+	testenv.Equal(t, "no backend", (&Route{Defaults: defaults}).EffectiveForward(), nil)
 	mirrored := &Route{Defaults: defaults, Forward: &Forward{Mirrors: []Mirror{{}}, Retry: &RetryPolicy{MaxBodyBytes: 5}}}
-	expect(t, "written body size", mirrored.EffectiveForward().Retry.MaxBodyBytes, 5)
+	testenv.Equal(t, "written body size", mirrored.EffectiveForward().Retry.MaxBodyBytes, 5)
 }
 
 func TestFilterAcceptsNullAsItsConfiguration(t *testing.T) {
 	t.Parallel()
 	var f Filter
-	expect(t, "error", f.UnmarshalJSON([]byte(`{"name": "envoy.filters.http.cors", "config": null}`)), nil)
-	expect(t, "filter", f, Filter{Name: FilterCORS})
+	testenv.Equal(t, "error", f.UnmarshalJSON([]byte(`{"name": "envoy.filters.http.cors", "config": null}`)), nil)
+	testenv.Equal(t, "filter", f, Filter{Name: FilterCORS})
 }
 
 func TestReplaceReturnsAnUnchangedListItself(t *testing.T) {
 	t.Parallel()
 	list := []*Route{{}, {}}
-	expect(t, "same array", &Replace(list, func(r *Route) *Route { return r })[0] == &list[0], true)
+	testenv.Equal(t, "same array", &Replace(list, func(r *Route) *Route { return r })[0] == &list[0], true)
 }
 
 func TestDrainingSetHasThePlainBackend(t *testing.T) {
 	t.Parallel()
 	backend, _ := (&Cluster{EndpointSet: "k8s/n/a/80/with:draining"}).SplitStandby()
-	expect(t, "endpoint set", backend.EndpointSet, "k8s/n/a/80")
+	testenv.Equal(t, "endpoint set", backend.EndpointSet, "k8s/n/a/80")
 }
 
 func TestFirstCertificateSkipsOtherBlocks(t *testing.T) {
@@ -173,7 +175,7 @@ func TestFirstCertificateSkipsOtherBlocks(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := slices.Concat(pem.EncodeToMemory(&pem.Block{Type: "OTHER"}), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
-	expect(t, "serial number", FirstCertificate(text).SerialNumber.Int64(), 7)
+	testenv.Equal(t, "serial number", FirstCertificate(text).SerialNumber.Int64(), 7)
 }
 
 func TestRewriteOfAWholeRegexMatchCanReachARestrictedPath(t *testing.T) {
@@ -188,6 +190,6 @@ func TestRewriteOfAWholeRegexMatchCanReachARestrictedPath(t *testing.T) {
 		"no backend":        {nil, ""},
 	} {
 		_, got := (&Route{Match: Match{PathKind: PathRegex, Path: "/a/.*"}, Forward: c.forward, Features: restricted}).RewrittenToRestricted()
-		expect(t, name, got, c.want)
+		testenv.Equal(t, name, got, c.want)
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestIngressesPairOneCertificateOfEachKeyType(t *testing.T) {
@@ -34,7 +36,7 @@ func TestIngressesPairOneCertificateOfEachKeyType(t *testing.T) {
 				got += fmt.Sprint(h.TLS.Certificates, h.KeyType)
 			}
 		}
-		expect(t, got, c.want)
+		testenv.Equal(t, "result", got, c.want)
 	})
 }
 
@@ -64,7 +66,7 @@ func TestImpliedClaimYieldsToAHostThatServesItsName(t *testing.T) {
 		return func(t *testing.T, c row) {
 			claim := host("m/implied", name, ofIngress, implied)
 			hosts := input{enforced()}.linker().resolveImplied([]*hostF{c.other, claim})
-			expect(t, slices.Contains(hosts, claim), c.kept)
+			testenv.Equal(t, "result", slices.Contains(hosts, claim), c.kept)
 		}
 	}
 	runRows(t, map[string]row{
@@ -126,14 +128,14 @@ func TestAddedHostKeepsItsTLSSettingsWithAListedCertificate(t *testing.T) {
 				got += fmt.Sprintf("%s %s %t;", h.SNI, h.TLS.Validation, h.TLS.RequireClientCertificate)
 			}
 		}
-		expect(t, got, c.want)
+		testenv.Equal(t, "result", got, c.want)
 	})
 }
 
 func TestImpliedClaimRemovesNoExplicitOne(t *testing.T) {
 	t.Parallel()
 	hosts := []*hostF{host("gw/wide", "*.test"), host("gw/a", "a.test"), host("app/b", "b.example", ofIngress, implied)}
-	expect(t, New().resolveImplied(hosts), hosts)
+	testenv.Equal(t, "result", New().resolveImplied(hosts), hosts)
 }
 
 func TestIngressCertificateCannotBypassAWildcardsClientCheck(t *testing.T) {
@@ -153,6 +155,6 @@ func TestIngressCertificateCannotBypassAWildcardsClientCheck(t *testing.T) {
 		"a wildcard without an object": {httpsListener(), []*hostF{claim, with(wildcard, withoutOrigin)}, true},
 	}, func(t *testing.T, c row) {
 		hosts := New().resolveHosts(&topology{}, c.listener, c.hosts, map[*hostF]bool{})
-		expect(t, slices.Contains(hosts, c.hosts[0]), c.served)
+		testenv.Equal(t, "result", slices.Contains(hosts, c.hosts[0]), c.served)
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -24,7 +25,7 @@ func linkEach(t *testing.T, inputs ...input) *Linker {
 		if !reflect.DeepEqual(got.Program.RouteConfigs, want.Program.RouteConfigs) || !reflect.DeepEqual(got.Program.Listeners, want.Program.Listeners) {
 			t.Errorf("the programs differ:\n%s", cmp.Diff(render(t, want), render(t, got)))
 		}
-		expect(t, reports(got), reports(want))
+		testenv.Equal(t, "result", reports(got), reports(want))
 		if len(l.routes.sets) != len(cold.routes.sets) || len(l.routes.buckets) != len(cold.routes.buckets) {
 			t.Error("the linker keeps sets or buckets that are gone")
 		}
@@ -111,7 +112,7 @@ func TestRemovedObjectsLeaveNoIndexEntries(t *testing.T) {
 	l.Link(in.changesSince(nil))
 	l.Link(input{}.changesSince(in))
 	r := &l.routes
-	expect(t, slices.Collect(maps.Keys(r.buckets)), []pattern{everyHost})
+	testenv.Equal(t, "result", slices.Collect(maps.Keys(r.buckets)), []pattern{everyHost})
 	for name, size := range map[string]int{
 		"sections": len(r.sections), "labels": len(r.labels), "sets": len(r.sets), "selectors": len(r.bySelector),
 		"attached routes": len(r.attached), "routes with a host": len(r.variants.authority), "redirects": len(r.variants.redirects),
@@ -132,8 +133,8 @@ func TestManyNewNamesRebuildTheTopology(t *testing.T) {
 		}
 		l := before.linker()
 		l.Link(before.changesSince(nil))
-		expect(t, len(l.Link(after.changesSince(before)).Program.RouteConfigs[0].VirtualHosts), count+1)
-		expect(t, l.rebuilds, want)
+		testenv.Equal(t, "result", len(l.Link(after.changesSince(before)).Program.RouteConfigs[0].VirtualHosts), count+1)
+		testenv.Equal(t, "result", l.rebuilds, want)
 	}
 }
 
@@ -153,7 +154,7 @@ func TestSharedNodeListsItsCurrentUsers(t *testing.T) {
 	check := func() {
 		t.Helper()
 		// One unused object makes list read the users.
-		expect(t, nodes.list(map[snapshot.Ref]bool{user(99): true})[0].Origins, slices.SortedFunc(maps.Keys(users), snapshot.Ref.Compare))
+		testenv.Equal(t, "result", nodes.list(map[snapshot.Ref]bool{user(99): true})[0].Origins, slices.SortedFunc(maps.Keys(users), snapshot.Ref.Compare))
 	}
 	for i := range 2 * maxFewUsers {
 		add(i)
@@ -170,7 +171,7 @@ func TestSharedNodeListsItsCurrentUsers(t *testing.T) {
 	remove(21)
 	add(21)
 	check()
-	expect(t, len(nodes.list(users)), 0)
+	testenv.Equal(t, "result", len(nodes.list(users)), 0)
 }
 
 func TestSharedNodeFollowsItsDefinitions(t *testing.T) {
@@ -191,11 +192,11 @@ func TestSharedNodeFollowsItsDefinitions(t *testing.T) {
 		nodes.update(user, nil, []*ir.Secret{c.before})
 		before := nodes.list(nil)[0]
 		nodes.update(user, []*ir.Secret{c.before}, []*ir.Secret{c.after})
-		expect(t, nodes.list(nil)[0] == before, c.kept)
-		expect(t, nodes.list(nil)[0].Fingerprint, c.after.Fingerprint)
+		testenv.Equal(t, "result", nodes.list(nil)[0] == before, c.kept)
+		testenv.Equal(t, "result", nodes.list(nil)[0].Fingerprint, c.after.Fingerprint)
 		// An object can list one node twice.
 		nodes.update(user, []*ir.Secret{c.after, c.after}, nil)
-		expect(t, len(nodes.list(nil)), 0)
+		testenv.Equal(t, "result", len(nodes.list(nil)), 0)
 	})
 }
 
@@ -223,7 +224,7 @@ func TestOnlyNamesThatCanRegroupHostsRebuildTheTopology(t *testing.T) {
 		"two wildcards start to differ":    {nested, route("a.example"), true},
 		"two wildcards differ already":     {nested.and(route("a.example")), route("b.example"), false},
 	}, func(t *testing.T, c row) {
-		expect(t, linkEach(t, c.before, c.before.and(c.added), c.before).rebuilds > 1, c.rebuilt)
+		testenv.Equal(t, "result", linkEach(t, c.before, c.before.and(c.added), c.before).rebuilds > 1, c.rebuilt)
 	})
 	t.Run("a later Host does not get the routes of an added name", func(t *testing.T) {
 		first := input{httpListener(), host("gw/h", "*"), route("x.a.test")}
@@ -237,8 +238,8 @@ func TestEditOfARouteRelinksAndCachesOnlyItsNewVersion(t *testing.T) {
 	rule := mapping("app/web", "a.test", ingressRule)
 	l := linkEach(t, base.and(rule))
 	linked := l.Link(base.and(with(rule, onPath(ir.PathExact, "/new"))).changesSince(base.and(rule)))
-	expect(t, linked.Groups, 1)
-	expect(t, len(l.routes.variants.authority), 1)
+	testenv.Equal(t, "result", linked.Groups, 1)
+	testenv.Equal(t, "result", len(l.routes.variants.authority), 1)
 }
 
 func TestVirtualHostsShareThePointersOfEqualRoutes(t *testing.T) {
@@ -251,7 +252,7 @@ func TestVirtualHostsShareThePointersOfEqualRoutes(t *testing.T) {
 		mapping("app/canary", "a.test", labeled("team", "red"), sameMatch, weighted(10)),
 	}
 	hosts := in.link().Program.RouteConfigs[0].VirtualHosts
-	expect(t, len(hosts[0].Routes), 6)
+	testenv.Equal(t, "result", len(hosts[0].Routes), 6)
 	if !slices.Equal(hosts[0].Routes, hosts[1].Routes) {
 		t.Error("the virtual hosts have their own copies")
 	}
@@ -264,7 +265,7 @@ func TestBootstrapComesFromTheFirstObjectThatHasOne(t *testing.T) {
 	for i := range 30 { // With many objects, a linker that depends on map order fails this test.
 		changes = append(changes, Change{Ref: source("Module", fmt.Sprint("gw/c", i)).Ref, New: &ir.Fragments{Bootstrap: &ir.Bootstrap{NodeID: "c"}}})
 	}
-	expect(t, l.Link(changes).Program.Bootstrap, first.Bootstrap)
+	testenv.Equal(t, "result", l.Link(changes).Program.Bootstrap, first.Bootstrap)
 }
 
 func TestSharedClusterGetsTheTrafficDefaultsOfAnyRoute(t *testing.T) {
@@ -272,5 +273,5 @@ func TestSharedClusterGetsTheTrafficDefaultsOfAnyRoute(t *testing.T) {
 	nodes := newSharedNodes(clusterNode)
 	nodes.update(source("HTTPRoute", "app/a").Ref, nil, []*ir.Cluster{{Name: "web"}})
 	nodes.update(source("HTTPRoute", "app/b").Ref, nil, []*ir.Cluster{{Name: "web", TrafficDefaults: true}})
-	expect(t, nodes.list(nil)[0].TrafficDefaults, true)
+	testenv.Equal(t, "result", nodes.list(nil)[0].TrafficDefaults, true)
 }

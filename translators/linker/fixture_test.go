@@ -12,6 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -400,7 +401,7 @@ func runScenarios(t *testing.T, rows map[string]scenario, views ...view) {
 		for _, v := range views {
 			lines = append(lines, v(linked)...)
 		}
-		expect(t, strings.Join(lines, "; "), c.want)
+		testenv.Equal(t, "result", strings.Join(lines, "; "), c.want)
 	})
 }
 
@@ -412,12 +413,5 @@ func runRows[Row any](t *testing.T, rows map[string]Row, test func(*testing.T, R
 			t.Parallel()
 			test(t, row)
 		})
-	}
-}
-
-func expect[T any](t *testing.T, got, want T) {
-	t.Helper()
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("\n got %+v\nwant %+v", got, want)
 	}
 }

@@ -3,6 +3,7 @@ package linker
 import (
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -38,7 +39,7 @@ func TestHostSelectsRoutesByNameAndLabels(t *testing.T) {
 		"limited: a Mapping":             {limited, mapping("app/r", "a.test"), false},
 		"limited copy: a Mapping":        {with(limited, ofIngress), mapping("app/r", "a.test"), false},
 		"limited copy: a solver Mapping": {with(limited, ofIngress), mapping("app/r", "a.test", challenge), true},
-	}, func(t *testing.T, c row) { expect(t, hostSelects(c.host, c.route), c.want) })
+	}, func(t *testing.T, c row) { testenv.Equal(t, "result", hostSelects(c.host, c.route), c.want) })
 }
 
 func TestLimitedDefaultHostHidesMappings(t *testing.T) {
@@ -84,7 +85,7 @@ func TestFallbackHostServesOnlyUncoveredNamesInClearText(t *testing.T) {
 		"a limited default host":  {httpListener(), []*hostF{limited}, []*hostF{solver}, 1},
 		"two covering hosts":      {httpListener(), []*hostF{limited, host("gw/h", "*.test")}, []*hostF{solver}, 0},
 	}, func(t *testing.T, c row) {
-		expect(t, len(withFallbacks(c.hosts, c.fallbacks, c.listener))-len(c.hosts), c.want)
+		testenv.Equal(t, "result", len(withFallbacks(c.hosts, c.fallbacks, c.listener))-len(c.hosts), c.want)
 	})
 }
 
@@ -119,11 +120,11 @@ func TestRoutesOfAHostWithASelector(t *testing.T) {
 
 func TestPatternThatLooksLikeTheHostStillNeedsItsCondition(t *testing.T) {
 	t.Parallel()
-	expect(t, needsAuthority(host("gw/h", "a.test"), mapping("app/web", "a.test", hostKind(ir.HostRegex))), true)
+	testenv.Equal(t, "result", needsAuthority(host("gw/h", "a.test"), mapping("app/web", "a.test", hostKind(ir.HostRegex))), true)
 }
 
 func TestOnlyAWiderHostNeedsTheConditionOfARoute(t *testing.T) {
 	t.Parallel()
 	in := input{httpListener(), host("gw/wide", "*"), host("gw/a", "a.test"), mapping("app/web", "a.test")}
-	expect(t, hostsOf("")(in.link()), []string{"*: web(a.test)", "a.test: web"})
+	testenv.Equal(t, "result", hostsOf("")(in.link()), []string{"*: web(a.test)", "a.test: web"})
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -37,7 +38,7 @@ func TestListenerAddsItsTLSSettingsToThoseOfAHost(t *testing.T) {
 		"a minimum above the host": {ir.TLSParams{MinVersion: "1.3"}, ir.TLSParams{MaxVersion: "1.2"}, ir.TLSParams{MinVersion: "1.3", MaxVersion: "1.3"}},
 	}, func(t *testing.T, c row) {
 		p := httpPlan{listener: &listenerF{TLSParams: c.listener}}
-		expect(t, p.withListenerTLS(&ir.DownstreamTLS{Params: c.host}).Params, c.want)
+		testenv.Equal(t, "result", p.withListenerTLS(&ir.DownstreamTLS{Params: c.host}).Params, c.want)
 	})
 }
 
@@ -159,7 +160,7 @@ func TestTwinForAPortChangesOnlyTheRequiredHost(t *testing.T) {
 		{Name: ir.HostHeader, Kind: ir.ValueExact, Value: "b.test", Invert: true},
 	}
 	r := &ir.Route{Match: ir.Match{Headers: append(slices.Clone(others), ir.ValueMatch{Name: ir.HostHeader, Kind: ir.ValueExact, Value: "a.test"})}}
-	expect(t, withPort(r).Match.Headers, append(others, ir.ValueMatch{Name: ir.HostHeader, Kind: ir.ValuePrefix, Value: "a.test:"}))
+	testenv.Equal(t, "result", withPort(r).Match.Headers, append(others, ir.ValueMatch{Name: ir.HostHeader, Kind: ir.ValuePrefix, Value: "a.test:"}))
 }
 
 func TestHTTP3UsesTheGuardsOfItsTCPListener(t *testing.T) {
@@ -176,7 +177,7 @@ func TestHTTP3UsesTheGuardsOfItsTCPListener(t *testing.T) {
 		"another port":      {httpListener(), false},
 		"another namespace": {httpsListener(onlyNamespace("gw")), false},
 	}, func(t *testing.T, c row) {
-		expect(t, (&topology{claims: []*listenerF{quic, c.tcp}}).portSelects(quic, h), c.want)
+		testenv.Equal(t, "result", (&topology{claims: []*listenerF{quic, c.tcp}}).portSelects(quic, h), c.want)
 	})
 }
 
@@ -195,5 +196,5 @@ func altSvc(l Linked) (lines []string) {
 func TestOnlyTLSResponsesAdvertiseHTTP3(t *testing.T) {
 	t.Parallel()
 	both := input{httpsListener(func(l *listenerF) { l.Security = ir.SecurityXFP }), httpsListener(overQUIC), host("gw/a", "a.test", secured("a"))}
-	expect(t, altSvc(both.link()), []string{"a.test h3=443"})
+	testenv.Equal(t, "result", altSvc(both.link()), []string{"a.test h3=443"})
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -122,8 +123,8 @@ func TestTranslatedDefaultsApplyToTheSelectedNamespaces(t *testing.T) {
 	in := input{foreign, native}
 	l := in.linker()
 	l.UseTranslatedDefaults([]string{"app"})
-	expect(t, clientSettings(l.Link(in.changesSince(nil))), []string{"app/a mergeSlashes", "app/b mergeSlashes"})
+	testenv.Equal(t, "result", clientSettings(l.Link(in.changesSince(nil))), []string{"app/a mergeSlashes", "app/b mergeSlashes"})
 	l.Link(input{foreign}.changesSince(in))
 	l.UseTranslatedDefaults([]string{"other"})
-	expect(t, clientSettings(l.Link(nil)), []string{"app/a"})
+	testenv.Equal(t, "result", clientSettings(l.Link(nil)), []string{"app/a"})
 }

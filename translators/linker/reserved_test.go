@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -116,7 +117,7 @@ func TestOnlyMovesOfNamespacesWithHostsRebuildTheTopology(t *testing.T) {
 		l.Link(in.changesSince(nil))
 		l.SetGrants(grants("moved", "shop"))
 		l.Link(nil)
-		expect(t, l.rebuilds > 1, c.rebuilt)
+		testenv.Equal(t, "result", l.rebuilds > 1, c.rebuilt)
 	})
 }
 
@@ -124,5 +125,5 @@ func TestTenantsWildcardIsServedOnceNextToAPrefixWildcard(t *testing.T) {
 	t.Parallel()
 	grants := tenancy.New(tenancy.Enforce, []string{"gw"}, []*tenancy.Tenant{{Name: "shop", Namespaces: []string{"shop"}, Hosts: []string{"*.shop.test"}}})
 	in := input{grants, httpListener(), host("shop/h", "*.shop.test"), host("free/h", "www.*"), mapping("free/web", "www.example")}
-	expect(t, ownersOfHosts(in.link()), []string{"*.shop.test from shop/h", "www.* from free/h"})
+	testenv.Equal(t, "result", ownersOfHosts(in.link()), []string{"*.shop.test from shop/h", "www.* from free/h"})
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -59,7 +60,7 @@ func TestSectionsSettingsForProxiesReplaceThoseOfTheModule(t *testing.T) {
 		"hops":   {ir.PortSettings{TrustedHops: 1}, ir.TrustedProxies{}},
 		"ranges": {ir.PortSettings{TrustedProxies: own}, own},
 	}, func(t *testing.T, c row) {
-		expect(t, httpChainOf(&sectionF{Settings: c.settings, HTTP: &ir.HTTPChain{TrustedProxies: module}}).TrustedProxies, c.want)
+		testenv.Equal(t, "result", httpChainOf(&sectionF{Settings: c.settings, HTTP: &ir.HTTPChain{TrustedProxies: module}}).TrustedProxies, c.want)
 	})
 }
 
@@ -67,7 +68,7 @@ func TestSectionsThatLackSettingsAreListed(t *testing.T) {
 	t.Parallel()
 	failed := section("gw/a", "a.test", func(s *sectionF) { s.FailedSettings = []string{"trustedHops"} })
 	noProxies := section("gw/b", "b.test", func(s *sectionF) { s.LacksDefaultProxies = true })
-	expect(t, input{failed, noProxies, section("gw/c", "c.test")}.link().LackingSettings, []*sectionF{failed, noProxies})
+	testenv.Equal(t, "result", input{failed, noProxies, section("gw/c", "c.test")}.link().LackingSettings, []*sectionF{failed, noProxies})
 }
 
 func TestRedirectOfASectionNamesThePortOnlyIfNeeded(t *testing.T) {
@@ -122,5 +123,5 @@ func TestManyHostnamesAreMisdirectedByTheirParentDomain(t *testing.T) {
 	for i := range maxPortDomains {
 		sections = append(sections, &sectionF{Hostname: fmt.Sprint(i, ".a.test")})
 	}
-	expect(t, newMisdirectedNames(sections).domains("0.a.test"), []string{"*.a.test", "b.test", "localhost"})
+	testenv.Equal(t, "result", newMisdirectedNames(sections).domains("0.a.test"), []string{"*.a.test", "b.test", "localhost"})
 }

@@ -2,6 +2,8 @@ package linker
 
 import (
 	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestPassthroughYieldsToOtherClaims(t *testing.T) {
@@ -54,6 +56,6 @@ func TestTCPChainsOfAListener(t *testing.T) {
 func TestObjectsPrecedeSynthesizedClaimsInAge(t *testing.T) {
 	t.Parallel()
 	o := source("Host", "gw/a")
-	expect(t, []bool{older(o, nil), older(nil, o), older(nil, nil)}, []bool{true, false, false})
-	expect(t, []int{compareOrigins(o, nil), compareOrigins(nil, o), compareOrigins(nil, nil)}, []int{1, -1, 0})
+	testenv.Equal(t, "result", []bool{older(o, nil), older(nil, o), older(nil, nil)}, []bool{true, false, false})
+	testenv.Equal(t, "result", []int{compareOrigins(o, nil), compareOrigins(nil, o), compareOrigins(nil, nil)}, []int{1, -1, 0})
 }

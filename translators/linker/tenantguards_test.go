@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -33,7 +34,7 @@ func TestOnlyMandatoryAccessGuardsNeedHTTP(t *testing.T) {
 		"a closed policy":   {ir.RoutePolicy{Closed: true}, true},
 		"an optional guard": {ir.RoutePolicy{Guards: []ir.PolicyGuard{*optional}}, false},
 		"a rate limit":      {ir.RoutePolicy{Guards: []ir.PolicyGuard{{Descriptors: []ir.RateLimitDescriptor{{}}}}}, false},
-	}, func(t *testing.T, c row) { expect(t, needsHTTP(&c.policy), c.want) })
+	}, func(t *testing.T, c row) { testenv.Equal(t, "result", needsHTTP(&c.policy), c.want) })
 }
 
 func TestTenantsHostInheritsTheGuardsOfThePlatformsHost(t *testing.T) {

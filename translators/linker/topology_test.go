@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -57,7 +58,7 @@ func TestObjectKeepsItsSecretsWhileOneOfItsHostsIsServed(t *testing.T) {
 			c.New.Secrets = []*ir.Secret{{Name: "cert"}}
 		}
 	}
-	expect(t, len(New().Link(changes).Program.Secrets), 1)
+	testenv.Equal(t, "result", len(New().Link(changes).Program.Secrets), 1)
 }
 
 func TestWeightsAndShadowsOfAGroup(t *testing.T) {
@@ -89,7 +90,7 @@ func TestWeightsAndShadowsOfAGroup(t *testing.T) {
 		"branches follow the object": {base.and(branch("b/a"), branch("a/b")), "b; a"},
 		"branches without an object": {base.and(branch("app/c", noObject), branch("app/b"), branch("app/a", noObject)), "a; b; c"},
 	}, shares, reports)
-	expect(t, shares(base.and(branch("app/a", redirect), branch("app/b", shadow)).link()), []string{"a"})
+	testenv.Equal(t, "result", shares(base.and(branch("app/a", redirect), branch("app/b", shadow)).link()), []string{"a"})
 }
 
 func TestObjectKeepsItsClustersWhileOneOfItsTCPRoutesIsServed(t *testing.T) {
@@ -101,7 +102,7 @@ func TestObjectKeepsItsClustersWhileOneOfItsTCPRoutesIsServed(t *testing.T) {
 			c.New.Clusters = []*ir.Cluster{{Name: "t"}}
 		}
 	}
-	expect(t, len(New().Link(changes).Program.Clusters), 1)
+	testenv.Equal(t, "result", len(New().Link(changes).Program.Clusters), 1)
 }
 
 func TestFilterChainsListTheirObjects(t *testing.T) {
@@ -117,20 +118,20 @@ func TestFilterChainsListTheirObjects(t *testing.T) {
 		c := l.Chains[0]
 		got = append(got, fmt.Sprint(c.Origins))
 		if c.TCP != nil {
-			expect(t, c.TCP.Listener, "tcp")
+			testenv.Equal(t, "result", c.TCP.Listener, "tcp")
 		}
 	}
-	expect(t, got, []string{"[Gateway/gw/a Gateway/gw/b]", "[Gateway/gw/tcp TCPMapping/app/t]", "[Listener/gw/https Host/gw/h]"})
+	testenv.Equal(t, "result", got, []string{"[Gateway/gw/a Gateway/gw/b]", "[Gateway/gw/tcp TCPMapping/app/t]", "[Listener/gw/https Host/gw/h]"})
 }
 
 func TestBranchesWithoutAnObjectAreOrderedByName(t *testing.T) {
 	t.Parallel()
 	a, b := mapping("app/a", "*"), mapping("app/b", "*", func(f *routeF) { f.Origin = nil })
-	expect(t, []int{compareFragments(a, b), compareFragments(b, a)}, []int{-1, 1})
+	testenv.Equal(t, "result", []int{compareFragments(a, b), compareFragments(b, a)}, []int{-1, 1})
 }
 
 func TestRouteWithOnlyAShadowIsNotACanaryGroup(t *testing.T) {
 	t.Parallel()
 	in := input{httpListener(), host("gw/h", "*"), mapping("app/a", "*", sameMatch), mapping("app/b", "*", sameMatch, shadow)}
-	expect(t, in.link().Program.RouteConfigs[0].VirtualHosts[0].Routes[0].Split, nil)
+	testenv.Equal(t, "result", in.link().Program.RouteConfigs[0].VirtualHosts[0].Routes[0].Split, nil)
 }

@@ -3,6 +3,7 @@ package linker
 import (
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -24,7 +25,7 @@ func TestStricterHostsAreNotServedWithoutSNI(t *testing.T) {
 		"cipher suites":          {own: one, want: stricter},
 		"fewer cipher suites":    {one, two, stricter},
 		"more cipher suites":     {two, one, ""},
-	}, func(t *testing.T, c row) { expect(t, guestObstacle(&c.own, &c.byDefault), c.want) })
+	}, func(t *testing.T, c row) { testenv.Equal(t, "result", guestObstacle(&c.own, &c.byDefault), c.want) })
 }
 
 func TestDefaultHostServesOtherHostsWithoutSNI(t *testing.T) {
@@ -82,5 +83,5 @@ func TestDefaultListenerServesTheHostsOfItsGateway(t *testing.T) {
 func TestDefaultListenersOwnNameServesNoOtherHost(t *testing.T) {
 	t.Parallel()
 	in := input{section("gw/g", "a.test", defaultListener), section("gw/s", "b.test", https, inGateway("gw/g"))}
-	expect(t, hostsOf("/tls/a.test")(in.link()), []string{"a.test:", "b.test: misdirected"})
+	testenv.Equal(t, "result", hostsOf("/tls/a.test")(in.link()), []string{"a.test:", "b.test: misdirected"})
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -48,13 +49,13 @@ func TestConnectionManagerRewritesHeaders(t *testing.T) {
 		"dropped underscore":          {ir.HTTPChain{Settings: &ir.HTTPSettings{HeadersWithUnderscoresAction: "DROP_HEADER"}}, []string{"a_b: c"}, "a_b", nil},
 		"hyphen is not dropped":       {ir.HTTPChain{Settings: &ir.HTTPSettings{HeadersWithUnderscoresAction: "DROP_HEADER"}}, []string{"a-b: c"}, "a-b", []string{"c"}},
 	} {
-		expect(t, name, received(t, &c.chain, "http://a.test/", c.sent...).header(c.header), c.want)
+		testenv.Equal(t, name, received(t, &c.chain, "http://a.test/", c.sent...).header(c.header), c.want)
 	}
-	expect(t, "TLS", received(t, &ir.HTTPChain{}, "https://a.test/").scheme, "https")
-	expect(t, "clear text before a TLS proxy", received(t, &ir.HTTPChain{}, "https://a.test/", "x-forwarded-proto: http").scheme, "http")
+	testenv.Equal(t, "TLS", received(t, &ir.HTTPChain{}, "https://a.test/").scheme, "https")
+	testenv.Equal(t, "clear text before a TLS proxy", received(t, &ir.HTTPChain{}, "https://a.test/", "x-forwarded-proto: http").scheme, "http")
 
 	x, _, _ := receive(&ir.HTTPChain{Settings: edge}, &ir.Listener{}, Request{Host: "a.test", Path: "/", Client: "192.0.2.7"})
-	expect(t, "given client", x.first("x-forwarded-for"), "192.0.2.7")
+	testenv.Equal(t, "given client", x.first("x-forwarded-for"), "192.0.2.7")
 }
 
 func TestConnectionManagerNormalizesOrRejectsTheTarget(t *testing.T) {
@@ -95,7 +96,7 @@ func TestConnectionManagerNormalizesOrRejectsTheTarget(t *testing.T) {
 		if o := trace.Outcomes[0]; o.Kind == Intercepted {
 			got = strings.TrimSpace(fmt.Sprint(o.Status, " ", o.Location))
 		}
-		expect(t, name, got, c.want)
+		testenv.Equal(t, name, got, c.want)
 	}
 }
 
@@ -104,7 +105,7 @@ func TestClientOmitsOnlyTheDefaultPortOfTheScheme(t *testing.T) {
 	for url, want := range map[string]string{
 		"http://a:80/": "a", "http://a:443/": "a:443", "http://a:81/": "a:81", "https://a:443/": "a", "https://a:80/": "a:80",
 	} {
-		expect(t, url, requestFor(t, url).Host, want)
+		testenv.Equal(t, url, requestFor(t, url).Host, want)
 	}
 }
 
@@ -117,6 +118,6 @@ func TestRequestThatNoClientCanSendIsRejected(t *testing.T) {
 		"empty host":       {"http://a/", "Host:", `header "Host:": the host is empty`},
 	} {
 		_, err := ParseRequest("GET", c.url, []string{c.header})
-		expect(t, name, fmt.Sprint(err), c.want)
+		testenv.Equal(t, name, fmt.Sprint(err), c.want)
 	}
 }

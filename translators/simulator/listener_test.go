@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -41,10 +42,10 @@ func TestChainSelectionAndItsCandidates(t *testing.T) {
 		"no chain for clear text":  {ir.Listener{Chains: []*ir.FilterChain{named}}, Request{}, "no filter chain matches clear text", nil},
 	} {
 		chain, why := pickChain(&c.listener, c.request)
-		expect(t, name, why, c.why)
+		testenv.Equal(t, name, why, c.why)
 		var trace Trace
 		addChainCandidates(&c.listener, chain, c.request, &trace)
-		expect(t, name, candidatesOf(trace), c.candidates)
+		testenv.Equal(t, name, candidatesOf(trace), c.candidates)
 	}
 }
 
@@ -108,11 +109,11 @@ func TestListenerIsSelectedByPortAndHost(t *testing.T) {
 	} {
 		var trace Trace
 		pickListener(programOf(c.sites...), requestFor(t, "http://a.test/"), &trace)
-		expect(t, name, append([]string{trace.Listener.Name + ": " + trace.Listener.Why}, candidatesOf(trace)...), c.want)
+		testenv.Equal(t, name, append([]string{trace.Listener.Name + ": " + trace.Listener.Why}, candidatesOf(trace)...), c.want)
 	}
 	r := requestFor(t, "http://a.test/")
 	r.Listener = "main"
-	expect(t, "by name", Simulate(programOf(own, main), r).Listener, &Step{Name: "main", Why: "selected by name"})
+	testenv.Equal(t, "by name", Simulate(programOf(own, main), r).Listener, &Step{Name: "main", Why: "selected by name"})
 }
 
 func TestListenerBehindATLSLoadBalancerAcceptsOnlyHTTPS(t *testing.T) {
@@ -120,8 +121,8 @@ func TestListenerBehindATLSLoadBalancerAcceptsOnlyHTTPS(t *testing.T) {
 	chain := httpChain("a", "")
 	chain.HTTP.TLSTerminated = true
 	p := programOf(site{name: "a", port: 9000, chain: chain})
-	expect(t, "HTTPS", simulate(t, p, "GET", "https://a.test/").Outcomes[0].Kind, Forwarded)
-	expect(t, "HTTP", simulate(t, p, "GET", "http://a.test/").Outcomes[0].Reason, "no listener has port 80, and none accepts clear text")
+	testenv.Equal(t, "HTTPS", simulate(t, p, "GET", "https://a.test/").Outcomes[0].Kind, Forwarded)
+	testenv.Equal(t, "HTTP", simulate(t, p, "GET", "http://a.test/").Outcomes[0].Reason, "no listener has port 80, and none accepts clear text")
 }
 
 func TestListenerRanksByTheNameThatItServes(t *testing.T) {
@@ -148,7 +149,7 @@ func TestListenerRanksByTheNameThatItServes(t *testing.T) {
 		"other header":           {when(exactValue("x-host", "a.test")), wildcard},
 	} {
 		p := programOf(c.site)
-		expect(t, name, hostRank(p, requestFor(t, "http://a.test/"), p.Listeners[0]), c.want)
+		testenv.Equal(t, name, hostRank(p, requestFor(t, "http://a.test/"), p.Listeners[0]), c.want)
 	}
 }
 
@@ -164,7 +165,7 @@ func TestRequestCanBeLimitedToAGateway(t *testing.T) {
 		r := requestFor(t, "http://a.test/")
 		r.Gateway = gateway
 		trace := Simulate(p, r)
-		expect(t, gateway, cmp.Or(trace.RouteConfig, trace.Outcomes[0].Reason), want)
+		testenv.Equal(t, gateway, cmp.Or(trace.RouteConfig, trace.Outcomes[0].Reason), want)
 	}
 }
 
@@ -180,6 +181,6 @@ func TestRequestWithoutARouteHasAReason(t *testing.T) {
 		"CONNECT":                {nil, "CONNECT", "", "no route matches CONNECT requests"},
 	} {
 		r := Request{Method: c.method, Host: "a.test", Path: "/", Port: 80, Listener: c.listener}
-		expect(t, name, Simulate(programOf(site{name: "a", port: 80, chain: c.chain}), r).Outcomes[0].Reason, c.want)
+		testenv.Equal(t, name, Simulate(programOf(site{name: "a", port: 80, chain: c.chain}), r).Outcomes[0].Reason, c.want)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -17,7 +18,7 @@ func TestSegmentMatchEndsAtASlash(t *testing.T) {
 		"root":           {"/", "/a", "/"},
 	} {
 		matched, ok := matchPath(&ir.Match{PathKind: ir.PathSegments, Path: c.match}, c.path)
-		expect(t, name, []any{matched, ok}, []any{c.want, c.want != ""})
+		testenv.Equal(t, name, []any{matched, ok}, []any{c.want, c.want != ""})
 	}
 }
 
@@ -31,9 +32,9 @@ func TestValuesFoldOnlyASCIILetters(t *testing.T) {
 		"any case":       {"a", "A", true, true},
 		"not ASCII":      {"ä", "Ä", true, false},
 	} {
-		expect(t, name, MatchesValue(&ir.ValueMatch{Kind: ir.ValueExact, Value: c.expected, IgnoreCase: c.ignoreCase}, c.value), c.want)
+		testenv.Equal(t, name, MatchesValue(&ir.ValueMatch{Kind: ir.ValueExact, Value: c.expected, IgnoreCase: c.ignoreCase}, c.value), c.want)
 	}
-	expect(t, "signs and digits", lowerASCII("/A1@"), "/a1@")
+	testenv.Equal(t, "signs and digits", lowerASCII("/A1@"), "/a1@")
 }
 
 func TestDescriptionsCanHideValues(t *testing.T) {
@@ -53,7 +54,7 @@ func TestDescriptionsCanHideValues(t *testing.T) {
 	} {
 		x := received(t, &ir.HTTPChain{}, "http://a.test/", "x-key: a")
 		x.hidesValues = c.hides
-		expect(t, name, mismatch(&ir.Match{Headers: []ir.ValueMatch{c.condition}}, x), c.want)
+		testenv.Equal(t, name, mismatch(&ir.Match{Headers: []ir.ValueMatch{c.condition}}, x), c.want)
 	}
 }
 
@@ -89,7 +90,7 @@ func TestTraceExplainsWhyRoutesAreNotSelected(t *testing.T) {
 		for i, m := range c.matches {
 			routes = append(routes, forwardTo(fmt.Sprint(i), m))
 		}
-		expect(t, name, candidatesOf(simulate(t, routeProgram(routes...), "GET", "http://a.test/a/b")), c.want)
+		testenv.Equal(t, name, candidatesOf(simulate(t, routeProgram(routes...), "GET", "http://a.test/a/b")), c.want)
 	}
 }
 
@@ -117,9 +118,9 @@ func TestTraceExplainsWhyVirtualHostsAreNotSelected(t *testing.T) {
 		}
 		trace := Trace{Request: Request{Port: c.port}}
 		pickVirtualHost(config, c.host, &trace)
-		expect(t, name, candidatesOf(trace), c.want)
+		testenv.Equal(t, name, candidatesOf(trace), c.want)
 	}
-	expect(t, "ignored port", routedHost(&ir.RouteConfig{IgnorePort: true}, "A.test:80"), "a.test")
+	testenv.Equal(t, "ignored port", routedHost(&ir.RouteConfig{IgnorePort: true}, "A.test:80"), "a.test")
 }
 
 func TestBriefTraceListsUnmetConditionsInsteadOfCandidates(t *testing.T) {
@@ -135,11 +136,11 @@ func TestBriefTraceListsUnmetConditionsInsteadOfCandidates(t *testing.T) {
 	r.Port = 82
 
 	full := Simulate(p, r)
-	expect(t, "full", []any{full.Outcomes[0].Route, len(full.Outcomes[0].Filters), len(full.Candidates), len(full.Unmet)}, []any{"served", 1, 4, 0})
+	testenv.Equal(t, "full", []any{full.Outcomes[0].Route, len(full.Outcomes[0].Filters), len(full.Candidates), len(full.Unmet)}, []any{"served", 1, 4, 0})
 	r.Brief = true
 	brief := Simulate(p, r)
-	expect(t, "brief", []any{brief.Outcomes[0].Route, len(brief.Outcomes[0].Filters), len(brief.Candidates)}, []any{"served", 0, 0})
-	expect(t, "unmet", brief.Unmet, []*ir.Match{&header.Match})
+	testenv.Equal(t, "brief", []any{brief.Outcomes[0].Route, len(brief.Outcomes[0].Filters), len(brief.Candidates)}, []any{"served", 0, 0})
+	testenv.Equal(t, "unmet", brief.Unmet, []*ir.Match{&header.Match})
 }
 
 func TestTraceRecordsWhetherTheClientAddressSelectsTheRoute(t *testing.T) {
@@ -155,7 +156,7 @@ func TestTraceRecordsWhetherTheClientAddressSelectsTheRoute(t *testing.T) {
 		"earlier route":         {prefixMatch("/"), prefixMatch("/", client), false},
 	} {
 		p := routeProgram(forwardTo("first", c.first), forwardTo("second", c.second))
-		expect(t, name, simulate(t, p, "GET", "http://a.test/").ComparesClient, c.want)
+		testenv.Equal(t, name, simulate(t, p, "GET", "http://a.test/").ComparesClient, c.want)
 	}
 }
 
@@ -166,22 +167,22 @@ func TestCandidatesAreLimitedForEachKind(t *testing.T) {
 		trace.addCandidate(Candidate{Kind: "route"})
 	}
 	trace.addCandidate(Candidate{Kind: "listener"})
-	expect(t, "listed and omitted", []int{len(trace.Candidates), trace.MoreCandidates}, []int{maxCandidates + 1, 2})
+	testenv.Equal(t, "listed and omitted", []int{len(trace.Candidates), trace.MoreCandidates}, []int{maxCandidates + 1, 2})
 }
 
 func TestLongerDomainOfALowerKindDoesNotTakePrecedence(t *testing.T) {
 	t.Parallel()
 	config := &ir.RouteConfig{VirtualHosts: []*ir.VirtualHost{{Name: "suffix", Domains: []string{"*.test"}}, {Name: "prefix", Domains: []string{"shop.tes*"}}}}
-	expect(t, "virtual host", pickVirtualHost(config, "shop.test", &Trace{}).Name, "suffix")
+	testenv.Equal(t, "virtual host", pickVirtualHost(config, "shop.test", &Trace{}).Name, "suffix")
 }
 
 func TestEmptyQueryHasNoParameter(t *testing.T) {
 	t.Parallel()
-	expect(t, "values", received(t, &ir.HTTPChain{}, "http://a.test/?").query(""), nil)
+	testenv.Equal(t, "values", received(t, &ir.HTTPChain{}, "http://a.test/?").query(""), nil)
 }
 
 func TestRequestWithoutAnIDGetsOne(t *testing.T) {
 	t.Parallel()
 	present := prefixMatch("/", ir.ValueMatch{Name: "x-request-id", Kind: ir.ValuePresent})
-	expect(t, "mismatch", mismatch(&present, received(t, &ir.HTTPChain{}, "http://a.test/")), "")
+	testenv.Equal(t, "mismatch", mismatch(&present, received(t, &ir.HTTPChain{}, "http://a.test/")), "")
 }

@@ -2,10 +2,10 @@ package simulator
 
 import (
 	"fmt"
-	"reflect"
 	"strings"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -49,13 +49,6 @@ func received(t *testing.T, chain *ir.HTTPChain, url string, headers ...string) 
 	return x
 }
 
-func expect[T any](t *testing.T, name string, got, want T) {
-	t.Helper()
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("%s:\n got %#v\nwant %#v", name, got, want)
-	}
-}
-
 func TestFixedResponseHasALocationOnlyIfEnvoyAddsOne(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -78,7 +71,7 @@ func TestFixedResponseHasALocationOnlyIfEnvoyAddsOne(t *testing.T) {
 			r.ResponseHeaders.Add = []ir.HeaderValue{{Name: c.header, Value: c.value}}
 		}
 		o := simulate(t, routeProgram(r), "GET", "http://a.test/x?y").Outcomes[0]
-		expect(t, name, []string{o.Location, o.Reason}, []string{c.location, c.reason})
+		testenv.Equal(t, name, []string{o.Location, o.Reason}, []string{c.location, c.reason})
 	}
 }
 
@@ -101,9 +94,9 @@ func TestRedirectStatusAndLocation(t *testing.T) {
 	} {
 		p := routeProgram(&ir.Route{Match: prefixMatch("/x"), Redirect: &c.redirect})
 		o := simulate(t, p, "GET", "http://a.test/x?y", "host: "+c.host).Outcomes[0]
-		expect(t, name, fmt.Sprint(o.Status, " ", o.Location), c.want)
+		testenv.Equal(t, name, fmt.Sprint(o.Status, " ", o.Location), c.want)
 	}
-	expect(t, "no query", location(&ir.Redirect{Path: "/p"}, "/", received(t, &ir.HTTPChain{}, "http://a.test/x")), "http://a.test/p")
+	testenv.Equal(t, "no query", location(&ir.Redirect{Path: "/p"}, "/", received(t, &ir.HTTPChain{}, "http://a.test/x")), "http://a.test/p")
 }
 
 func TestUpstreamGetsTheRewrittenPath(t *testing.T) {
@@ -124,7 +117,7 @@ func TestUpstreamGetsTheRewrittenPath(t *testing.T) {
 		"escaped backslash":         {prefixMatch("/"), ir.Forward{RegexRewrite: regex(`/\\`)}, "/a", `/\`},
 	} {
 		o := simulate(t, routeProgram(&ir.Route{Match: c.match, Forward: &c.forward}), "GET", "http://a.test"+c.path).Outcomes[0]
-		expect(t, name, o.Path, c.want)
+		testenv.Equal(t, name, o.Path, c.want)
 	}
 }
 
@@ -147,7 +140,7 @@ func TestUpstreamGetsTheRewrittenHost(t *testing.T) {
 		p := routeProgram(&ir.Route{Match: prefixMatch("/"), Forward: &c.forward})
 		p.Clusters = []*ir.Cluster{{Name: "up", Host: c.target, Discovery: c.discovery}}
 		o := simulate(t, p, "GET", "http://a.test/").Outcomes[0]
-		expect(t, name, []string{o.Host, o.Clusters[0].Host}, []string{c.host, c.cluster})
+		testenv.Equal(t, name, []string{o.Host, o.Clusters[0].Host}, []string{c.host, c.cluster})
 	}
 }
 
@@ -156,7 +149,7 @@ func TestMirrorWithoutAFractionCopiesAllRequests(t *testing.T) {
 	r := forwardTo("web", prefixMatch("/"))
 	r.Forward.Mirrors = []ir.Mirror{{Cluster: "all"}, {Cluster: "some", Fraction: &ir.Fraction{Numerator: 5, Denominator: 100}}}
 	got := simulate(t, routeProgram(r), "GET", "http://a.test/").Outcomes[0].Mirrors
-	expect(t, "mirrors", got, []MirrorShare{{Name: "all", Share: 100}, {Name: "some", Share: 5}})
+	testenv.Equal(t, "mirrors", got, []MirrorShare{{Name: "all", Share: 100}, {Name: "some", Share: 5}})
 }
 
 func TestOutcomeSeparatesDefaultsFromWrittenValues(t *testing.T) {
@@ -165,14 +158,14 @@ func TestOutcomeSeparatesDefaultsFromWrittenValues(t *testing.T) {
 	r.Forward.TimeoutMillis = 3000
 	r.Defaults = ir.TrafficDefaults{Retry: true, TimeoutMillis: 3000}
 	o := simulate(t, routeProgram(r), "GET", "http://a.test/").Outcomes[0]
-	expect(t, "default timeout", o.HeadersTimeoutMillis, new(int64(3000)))
-	expect(t, "default retry", o.DefaultRetry.On, "connect-failure,refused-stream")
+	testenv.Equal(t, "default timeout", o.HeadersTimeoutMillis, new(int64(3000)))
+	testenv.Equal(t, "default retry", o.DefaultRetry.On, "connect-failure,refused-stream")
 
 	r.Forward.TimeoutMillis = 5000
 	r.Forward.Retry = &ir.RetryPolicy{On: "5xx", PerTryTimeoutMillis: new(int64(100))}
 	o = simulate(t, routeProgram(r), "GET", "http://a.test/").Outcomes[0]
-	expect(t, "written timeout", o.HeadersTimeoutMillis, nil)
-	expect(t, "written retry", o.DefaultRetry, nil)
+	testenv.Equal(t, "written timeout", o.HeadersTimeoutMillis, nil)
+	testenv.Equal(t, "written retry", o.DefaultRetry, nil)
 }
 
 func TestClusterDescription(t *testing.T) {
@@ -188,8 +181,8 @@ func TestClusterDescription(t *testing.T) {
 		"no idle timeout": {ir.Cluster{Host: "a", Port: 80, IdleTimeoutMillis: new(int64(0))}, "http://a:80", []string{"no idle timeout"}},
 		"standby":         {ir.Cluster{EndpointSet: "k8s/n/a/80/or:k8s/n/b/80"}, "http to the endpoints of k8s/n/a/80, with the standby k8s/n/b/80", nil},
 	} {
-		expect(t, name, describeTarget(&c.cluster), c.target)
-		expect(t, name, connectionSettings(&c.cluster), c.settings)
+		testenv.Equal(t, name, describeTarget(&c.cluster), c.target)
+		testenv.Equal(t, name, connectionSettings(&c.cluster), c.settings)
 	}
 }
 
@@ -205,7 +198,7 @@ func TestUpgradeNeedsAForwardingRouteThatAllowsIt(t *testing.T) {
 	} {
 		c.route.Match = prefixMatch("/")
 		trace := simulate(t, routeProgram(&c.route), "GET", "http://a.test/", "connection: upgrade", "upgrade: websocket")
-		expect(t, name, trace.Outcomes[0].Status, c.want)
+		testenv.Equal(t, name, trace.Outcomes[0].Status, c.want)
 	}
 }
 
@@ -237,7 +230,7 @@ func TestCORSFilterRespondsOnlyToPreflights(t *testing.T) {
 		if c.direct == nil {
 			r.Forward = &ir.Forward{}
 		}
-		expect(t, name, simulate(t, routeProgram(r), c.method, "http://a.test/", c.headers...).Outcomes[0].Kind, c.want)
+		testenv.Equal(t, name, simulate(t, routeProgram(r), c.method, "http://a.test/", c.headers...).Outcomes[0].Kind, c.want)
 	}
 }
 
@@ -279,6 +272,6 @@ func TestSettingsAppearAsFilterSteps(t *testing.T) {
 		for _, s := range steps {
 			effects = append(effects, s.Does)
 		}
-		expect(t, name, strings.Join(effects, "; "), c.want)
+		testenv.Equal(t, name, strings.Join(effects, "; "), c.want)
 	}
 }

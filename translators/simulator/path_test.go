@@ -2,6 +2,8 @@ package simulator
 
 import (
 	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestNormalizationDecodesOnlyUnreservedCharacters(t *testing.T) {
@@ -18,18 +20,18 @@ func TestNormalizationDecodesOnlyUnreservedCharacters(t *testing.T) {
 		"/a./b":               "/a./b",
 	} {
 		got, ok := normalizePath(path)
-		expect(t, path, []any{got, ok}, []any{want, true})
+		testenv.Equal(t, path, []any{got, ok}, []any{want, true})
 	}
 	_, ok := normalizePath("/a\x00")
-	expect(t, "NUL is accepted", ok, false)
-	expect(t, "only slashes", mergeSlashes("////"), "//")
-	expect(t, "root", mergeSlashes("/"), "/")
+	testenv.Equal(t, "NUL is accepted", ok, false)
+	testenv.Equal(t, "only slashes", mergeSlashes("////"), "//")
+	testenv.Equal(t, "root", mergeSlashes("/"), "/")
 }
 
 func TestSplitPortKeepsIPv6Literals(t *testing.T) {
 	t.Parallel()
 	for authority, want := range map[string][]string{"a:80": {"a", "80"}, "[::1]": {"[::1]", ""}, "[::1]:80": {"[::1]", "80"}} {
 		host, port := splitPort(authority)
-		expect(t, authority, []string{host, port}, want)
+		testenv.Equal(t, authority, []string{host, port}, want)
 	}
 }

@@ -3,6 +3,7 @@ package simulator
 import (
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -39,7 +40,7 @@ func TestOutcomeText(t *testing.T) {
 	} {
 		var w textWriter
 		w.outcome(&c.outcome)
-		expect(t, name, w.String(), c.want)
+		testenv.Equal(t, name, w.String(), c.want)
 	}
 }
 
@@ -55,6 +56,6 @@ func TestTraceTextHasOnlyTheStepsThatRan(t *testing.T) {
 		"candidates":      {Trace{Candidates: []Candidate{{Kind: "route", Name: "r", Reason: "why"}}, MoreCandidates: 2}, "not chosen:\n  route r\n    why\n  and 2 more\n"},
 	} {
 		c.trace.Request = Request{Method: "GET", Scheme: "http", Host: "a:80", Path: "/"}
-		expect(t, name, c.trace.Text(), "GET http://a:80/\n"+c.want)
+		testenv.Equal(t, name, c.trace.Text(), "GET http://a:80/\n"+c.want)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -74,10 +75,10 @@ func TestListenerIsAHostIfItHasAName(t *testing.T) {
 	} {
 		c.section.Hostname = "*.test"
 		p := &ir.Program{Listeners: []*ir.Listener{{Port: 443, Chains: c.chains}}}
-		expect(t, name, describeHosts(t, gateway, &ir.Fragments{Sections: []*ir.SectionFragment{&c.section}}, p), c.want)
+		testenv.Equal(t, name, describeHosts(t, gateway, &ir.Fragments{Sections: []*ir.SectionFragment{&c.section}}, p), c.want)
 	}
 	streams := &ir.Fragments{TCPRoutes: []*ir.TCPRouteFragment{{SNI: "a.test"}, {SNI: "b.test", Section: "s"}, {}}}
-	expect(t, "TCP routes", describeHosts(t, mapping, streams, program()), "tls reject")
+	testenv.Equal(t, "TCP routes", describeHosts(t, mapping, streams, program()), "tls reject")
 }
 
 func TestClosedHostShowsItsDeclaredTLS(t *testing.T) {
@@ -93,8 +94,8 @@ func TestClosedHostShowsItsDeclaredTLS(t *testing.T) {
 	} {
 		c.host.Insecure = ir.InsecureReject
 		own := &ir.Fragments{Hosts: []*ir.HostFragment{&c.host}}
-		expect(t, name, describeHosts(t, o, own, program()), c.want)
-		expect(t, name, builderOf(o, own, program()).hosts()[0].Source.Field("tls"), "spec.tlsContext")
+		testenv.Equal(t, name, describeHosts(t, o, own, program()), c.want)
+		testenv.Equal(t, name, builderOf(o, own, program()).hosts()[0].Source.Field("tls"), "spec.tlsContext")
 	}
 }
 
@@ -126,10 +127,10 @@ func TestIngressHostRedirectsIfNoRouteForwardsClearText(t *testing.T) {
 			Routes: []*ir.RouteFragment{{Route: c.redirect, Hosts: ir.HostPattern{Value: c.host}}},
 		}, program())
 		b.routes = []builtRoute{{Route: &c.other}}
-		expect(t, name, strings.Contains(string(b.hosts()[0].JSON), `"cleartext":"redirect"`), c.want)
+		testenv.Equal(t, name, strings.Contains(string(b.hosts()[0].JSON), `"cleartext":"redirect"`), c.want)
 	}
 	www := &ir.Fragments{Hosts: []*ir.HostFragment{{Insecure: ir.InsecureRoute, At: wwwRedirectField}}}
-	expect(t, "www redirect", describeHosts(t, ingress, www, program()), "http redirect")
+	testenv.Equal(t, "www redirect", describeHosts(t, ingress, www, program()), "http redirect")
 }
 
 func TestFallbackHostIsAChallengeOnlyWithoutOtherRoutes(t *testing.T) {
@@ -142,7 +143,7 @@ func TestFallbackHostIsAChallengeOnlyWithoutOtherRoutes(t *testing.T) {
 		for path := range strings.FieldsSeq(paths) {
 			own.Routes = append(own.Routes, &ir.RouteFragment{Route: forward(path)})
 		}
-		expect(t, paths, describeHosts(t, ingress, own, program(v)), want)
+		testenv.Equal(t, paths, describeHosts(t, ingress, own, program(v)), want)
 	}
 }
 
@@ -170,7 +171,7 @@ func TestListenersRedirectADomainOnlyIfNothingPrecedesTheRedirect(t *testing.T) 
 		p.RouteConfigs = append(p.RouteConfigs, &ir.RouteConfig{Name: "s", VirtualHosts: []*ir.VirtualHost{virtualHostOf("a.test", forward("/"))}})
 		p.Listeners[0].Chains = append(p.Listeners[0].Chains,
 			&ir.FilterChain{TLS: &ir.DownstreamTLS{}, HTTP: &ir.HTTPChain{RouteConfig: "s"}}, &ir.FilterChain{HTTP: &ir.HTTPChain{RouteConfig: "t"}})
-		expect(t, name, builderOf(ingress, nil, p).listenersRedirect("a.test"), c.want)
+		testenv.Equal(t, name, builderOf(ingress, nil, p).listenersRedirect("a.test"), c.want)
 	}
 }
 
@@ -197,7 +198,7 @@ func TestObjectCanRedirectItsOwnClearText(t *testing.T) {
 		b := builderOf(mapping, own, program(virtualHostOf("*", addedRedirect, c.redirect, second, added, app)))
 		b.httpRoutes()
 		i := slices.IndexFunc(b.routes, func(r builtRoute) bool { return r.Action == "forward" && r.Match.Path == "/" })
-		expect(t, name, b.routes[i].Cleartext, c.want)
+		testenv.Equal(t, name, b.routes[i].Cleartext, c.want)
 	}
 }
 
@@ -213,11 +214,11 @@ func TestOnlyTheRedirectsOfTheLinkerCanBeBypassed(t *testing.T) {
 	}{"linker's redirect": {named("insecure-m", true), true}, "user's route": {named("insecure-m", false), false}, "other response": {named("m", true), false}} {
 		// The open route of another object does not allow the added one.
 		got := bypassing(virtualHostOf("*", c.first, forward("/b")), virtualHostOf("*", c.first, added))
-		expect(t, name, got[added], c.want)
+		testenv.Equal(t, name, got[added], c.want)
 	}
 	tracker, v := NewTracker(), virtualHostOf("*")
 	tracker.SetLinked(&ir.Program{})
-	expect(t, "added route configuration", tracker.linkedHost(&ir.RouteConfig{}, v), v)
+	testenv.Equal(t, "added route configuration", tracker.linkedHost(&ir.RouteConfig{}, v), v)
 }
 
 func TestCertificateComesFromTheProgramOrElseTheObject(t *testing.T) {
@@ -239,7 +240,7 @@ func TestCertificateComesFromTheProgramOrElseTheObject(t *testing.T) {
 	for _, c := range b.withCertificates(&HostTLS{Certificates: []string{"both", "own", "file", "missing"}}).Details {
 		names = append(names, c.Names...)
 	}
-	expect(t, "names", names, []string{"served", "own"})
+	testenv.Equal(t, "names", names, []string{"served", "own"})
 	changed := changedSecrets(served, []*ir.Secret{secret("both", "renewed"), {Name: "file"}, {Name: "new"}})
-	expect(t, "changed", slices.Compact(changed), []Dependency{{"secret", "both"}, {"secret", "new"}})
+	testenv.Equal(t, "changed", slices.Compact(changed), []Dependency{{"secret", "both"}, {"secret", "new"}})
 }

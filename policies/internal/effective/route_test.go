@@ -3,21 +3,14 @@ package effective
 import (
 	"cmp"
 	"fmt"
-	"reflect"
 	"strings"
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
-
-func expect[T any](t *testing.T, name string, got, want T) {
-	t.Helper()
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("%s:\n got %#v\nwant %#v", name, got, want)
-	}
-}
 
 var (
 	httpRoute = objecttest.WithSpec(snapshot.GroupKind{Group: gatewayGroup, Kind: "HTTPRoute"}, "shop/r", nil)
@@ -55,20 +48,20 @@ func ownedBy(o *snapshot.Object, r *ir.Route) *ir.Route {
 
 func TestInputDescribesRedirectsAndResponses(t *testing.T) {
 	t.Parallel()
-	expect(t, "HTTPS", described(mapping, &ir.Route{Redirect: &ir.Redirect{HTTPS: true}}).Redirect, &Redirect{Scheme: "https"})
+	testenv.Equal(t, "HTTPS", described(mapping, &ir.Route{Redirect: &ir.Redirect{HTTPS: true}}).Redirect, &Redirect{Scheme: "https"})
 	r := described(mapping, &ir.Route{Redirect: &ir.Redirect{Host: "b.test", RegexRewrite: &ir.RegexRewrite{Pattern: "a", Substitution: "b"}}})
-	expect(t, "other host", []any{r.Action, r.Redirect, r.Rewrite}, []any{"redirect", &Redirect{Host: "b.test"}, &Rewrite{Pattern: "a", Substitution: "b"}})
+	testenv.Equal(t, "other host", []any{r.Action, r.Redirect, r.Rewrite}, []any{"redirect", &Redirect{Host: "b.test"}, &Rewrite{Pattern: "a", Substitution: "b"}})
 
 	headers := ir.HeaderChanges{Add: []ir.HeaderValue{{Name: "Content-Type", Value: "text/html"}, {Name: "vary", Value: "a", Append: true}}}
 	r = described(ingress, &ir.Route{Direct: &ir.DirectResponse{Status: 503, Body: "later", FromPolicy: true}, ResponseHeaders: headers})
-	expect(t, "response of a policy", r.Response, &Response{503, "later", "text/html"})
-	expect(t, "header changes", r.HeaderChanges, []HeaderChange{
+	testenv.Equal(t, "response of a policy", r.Response, &Response{503, "later", "text/html"})
+	testenv.Equal(t, "header changes", r.HeaderChanges, []HeaderChange{
 		{"response", "set", "content-type", "text/html", "", "spec.rules[0]"}, {"response", "add", "vary", "a", "", "spec.rules[0]"},
 	})
-	expect(t, "own response", described(mapping, &ir.Route{Direct: &ir.DirectResponse{Status: 200}}).Response, nil)
-	expect(t, "no rewrite", described(mapping, forward("/")).Rewrite, nil)
+	testenv.Equal(t, "own response", described(mapping, &ir.Route{Direct: &ir.DirectResponse{Status: 200}}).Response, nil)
+	testenv.Equal(t, "no rewrite", described(mapping, forward("/")).Rewrite, nil)
 	grpc := objecttest.WithSpec(snapshot.GroupKind{Group: gatewayGroup, Kind: "GRPCRoute"}, "shop/g", nil)
-	expect(t, "GRPCRoute", described(grpc, forward("/")).Protocol, "grpc")
+	testenv.Equal(t, "GRPCRoute", described(grpc, forward("/")).Protocol, "grpc")
 }
 
 func TestMatchLeavesOutTheGeneratedConditions(t *testing.T) {
@@ -77,23 +70,23 @@ func TestMatchLeavesOutTheGeneratedConditions(t *testing.T) {
 		ir.ValueMatch{Name: "x-forwarded-proto", Kind: ir.ValueExact, Value: "https"},
 		ir.ValueMatch{Name: "x-forwarded-proto", Kind: ir.ValueExact, Value: "http", Invert: true},
 		ir.ValueMatch{Name: "x-scheme", Kind: ir.ValueRegex, Value: "https", Invert: true}))
-	expect(t, "headers", r.Match.Headers, []ValueMatch{
+	testenv.Equal(t, "headers", r.Match.Headers, []ValueMatch{
 		{"x-forwarded-proto", "exact", "https", false}, {"x-forwarded-proto", "exact", "http", true}, {"x-scheme", "regex", "https", true},
 	})
-	expect(t, "regexes", r.Regexes, []Regex{{"https", "spec.rules[0].matches"}})
+	testenv.Equal(t, "regexes", r.Regexes, []Regex{{"https", "spec.rules[0].matches"}})
 }
 
 func TestRouteInheritsTheFiltersOfItsChain(t *testing.T) {
 	t.Parallel()
 	pages := &ir.Filter{Config: &ir.ErrorResponses{Rules: []ir.ErrorResponse{{Status: 404}}}}
 	r := described(mapping, forward("/"), pages, &ir.Filter{Name: ir.FilterGRPCWeb}, &ir.Filter{Config: &ir.Compressor{}})
-	expect(t, "chain", []any{r.ErrorPages, r.GRPCWeb, r.Compression}, []any{[]ErrorPage{{Status: 404, From: "Any"}}, true, []string{"gzip"}})
+	testenv.Equal(t, "chain", []any{r.ErrorPages, r.GRPCWeb, r.Compression}, []any{[]ErrorPage{{Status: 404, From: "Any"}}, true, []string{"gzip"}})
 
 	own := forward("/")
 	own.Features = []*ir.Feature{{GRPCWeb: &ir.GRPCWeb{}}, {BodyLimit: &ir.BodyLimit{MaxBytes: 5}}}
 	own.Filters = ir.RouteFilters{ir.FilterCompressor: &ir.CompressorRoute{Encodings: []string{"br"}}}
 	r = described(mapping, own)
-	expect(t, "route", []any{r.BodyLimit, r.GRPCWeb, r.Compression}, []any{int64(5), true, []string{"br"}})
+	testenv.Equal(t, "route", []any{r.BodyLimit, r.GRPCWeb, r.Compression}, []any{int64(5), true, []string{"br"}})
 }
 
 func TestGuardHasTheFieldsOfItsKind(t *testing.T) {
@@ -106,12 +99,12 @@ func TestGuardHasTheFieldsOfItsKind(t *testing.T) {
 		}
 		return r.Guards[0]
 	}
-	expect(t, "login", guardOf(ir.Feature{OIDC: &ir.OIDC{}}).ClientAuthentication, "Post")
-	expect(t, "login with basic auth", guardOf(ir.Feature{OIDC: &ir.OIDC{ClientSecretBasic: true}}).ClientAuthentication, "Basic")
-	expect(t, "external auth", guardOf(ir.Feature{ExternalAuth: &ir.ExternalAuth{PathPrefix: "/a"}}).PathPrefix, "/a")
-	expect(t, "JWT", guardOf(ir.Feature{JWT: &ir.JWT{Providers: []ir.JWTProvider{{Issuer: "i"}}}}).Providers[0].Issuer, "i")
+	testenv.Equal(t, "login", guardOf(ir.Feature{OIDC: &ir.OIDC{}}).ClientAuthentication, "Post")
+	testenv.Equal(t, "login with basic auth", guardOf(ir.Feature{OIDC: &ir.OIDC{ClientSecretBasic: true}}).ClientAuthentication, "Basic")
+	testenv.Equal(t, "external auth", guardOf(ir.Feature{ExternalAuth: &ir.ExternalAuth{PathPrefix: "/a"}}).PathPrefix, "/a")
+	testenv.Equal(t, "JWT", guardOf(ir.Feature{JWT: &ir.JWT{Providers: []ir.JWTProvider{{Issuer: "i"}}}}).Providers[0].Issuer, "i")
 	rules := []ir.AuthorizationRule{{Addresses: []ir.AddressRange{{Prefix: "10.0.0.0", Bits: 8}}}}
-	expect(t, "authorization", guardOf(ir.Feature{Authorization: &ir.Authorization{Deny: rules}}).Deny, []AuthorizationRule{{Addresses: []string{"10.0.0.0/8"}}})
+	testenv.Equal(t, "authorization", guardOf(ir.Feature{Authorization: &ir.Authorization{Deny: rules}}).Deny, []AuthorizationRule{{Addresses: []string{"10.0.0.0/8"}}})
 }
 
 func TestCORSAllowsAnyOriginOnlyIfEveryHostMatches(t *testing.T) {
@@ -119,9 +112,9 @@ func TestCORSAllowsAnyOriginOnlyIfEveryHostMatches(t *testing.T) {
 	for pattern, want := range map[string]bool{
 		`https://.*`: true, `http://.*`: true, `\*`: true, `https://.*\.invalid`: false, `https://.*\.example`: false,
 	} {
-		expect(t, pattern, corsOf(&ir.CORS{OriginRegex: []string{pattern}}).AnyOrigin, want)
+		testenv.Equal(t, pattern, corsOf(&ir.CORS{OriginRegex: []string{pattern}}).AnyOrigin, want)
 	}
-	expect(t, "lists and age", corsOf(&ir.CORS{Methods: "GET, PUT", MaxAge: "5"}), &CORS{
+	testenv.Equal(t, "lists and age", corsOf(&ir.CORS{Methods: "GET, PUT", MaxAge: "5"}), &CORS{
 		Methods: []string{"GET", "PUT"}, Headers: []string{}, ExposeHeaders: []string{}, MaxAge: new(int64(5)),
 	})
 }
@@ -141,7 +134,7 @@ func TestLoadBalancerHasItsAffinityKeys(t *testing.T) {
 	} {
 		got := LoadBalancer{Policy: c.want.Policy}
 		got.setAffinity(&ir.Route{Forward: &ir.Forward{Hash: hash}, Features: []*ir.Feature{{SessionPersistence: c.session}}})
-		expect(t, name, got, c.want)
+		testenv.Equal(t, name, got, c.want)
 	}
 }
 
@@ -161,8 +154,8 @@ func TestBackendsComeFromTheClusterAndItsStandby(t *testing.T) {
 	for _, to := range r.Backends {
 		got = append(got, fmt.Sprintf("%s %s %s standby=%t", to.Service, to.HTTPVersion, to.HealthCheck, to.Standby))
 	}
-	expect(t, "backends", got, []string{"a http2 tcp standby=false", "b http2 tcp standby=true"})
-	expect(t, "circuit breaker", r.CircuitBreaker, &CircuitBreaker{true, 1024, 1024, 5, 3})
+	testenv.Equal(t, "backends", got, []string{"a http2 tcp standby=false", "b http2 tcp standby=true"})
+	testenv.Equal(t, "circuit breaker", r.CircuitBreaker, &CircuitBreaker{true, 1024, 1024, 5, 3})
 }
 
 func TestPrimaryIsTheFirstOfSeveralBackends(t *testing.T) {
@@ -182,7 +175,7 @@ func TestPrimaryIsTheFirstOfSeveralBackends(t *testing.T) {
 		for _, to := range described(c.object, &ir.Route{Forward: &ir.Forward{Clusters: c.clusters}}).Backends {
 			got = append(got, to.Primary)
 		}
-		expect(t, name, got, c.want)
+		testenv.Equal(t, name, got, c.want)
 	}
 }
 
@@ -194,7 +187,7 @@ func TestIdempotentRetryOfAGatewayRuleCoversEveryReset(t *testing.T) {
 		want       string
 	}{"idempotent": {httpRoute, true, "reset"}, "plain": {httpRoute, false, "reset-before-request"}, "Mapping": {mapping, true, "reset-before-request"}} {
 		r := &ir.Route{Forward: &ir.Forward{Retry: &ir.RetryPolicy{On: "reset-before-request", Idempotent: c.idempotent}}}
-		expect(t, name, described(c.object, r).Retries.On, []string{c.want})
+		testenv.Equal(t, name, described(c.object, r).Retries.On, []string{c.want})
 	}
 }
 
@@ -229,11 +222,11 @@ func TestTimeoutsAreMarkedIfNoObjectAsksForThem(t *testing.T) {
 		if r.IdleImplied {
 			got += " implied"
 		}
-		expect(t, name, got, c.want)
+		testenv.Equal(t, name, got, c.want)
 	}
 	r := &Route{Timeout: new(int64(3)), ConnectTimeout: 5}
 	r.markDefaults(&ir.RouteDefaults{TimeoutMillis: new(int64(3)), ConnectTimeoutMillis: new(int64(4))}, false)
-	expect(t, "defaults of a Wasm module", r.Defaults, []string{"timeout_ms"})
+	testenv.Equal(t, "defaults of a Wasm module", r.Defaults, []string{"timeout_ms"})
 }
 
 func TestErrorResponseIsSetOnlyIfChanceryReplacedARoute(t *testing.T) {
@@ -250,18 +243,18 @@ func TestErrorResponseIsSetOnlyIfChanceryReplacedARoute(t *testing.T) {
 		r := &ir.Route{Own: c.own, Direct: &ir.DirectResponse{Status: 500, Reason: c.reason}}
 		b := builderOf(mapping, &ir.Fragments{Routes: []*ir.RouteFragment{{Route: r}}}, program())
 		b.httpRoutes()
-		expect(t, name, []bool{b.errorResponse != nil, len(b.routes) == 1}, []bool{c.want, !c.own})
+		testenv.Equal(t, name, []bool{b.errorResponse != nil, len(b.routes) == 1}, []bool{c.want, !c.own})
 	}
 }
 
 func TestRouteOfAWasmModuleAsksForTheHostsThatServeIt(t *testing.T) {
 	t.Parallel()
-	expect(t, "added", onlyRoute(t, NewTracker(), program(virtualHostOf("a.test", forward("/")))).RequestedHosts, []string{"a.test"})
+	testenv.Equal(t, "added", onlyRoute(t, NewTracker(), program(virtualHostOf("a.test", forward("/")))).RequestedHosts, []string{"a.test"})
 	tracker := NewTracker()
 	tracker.SetFragments(mapping.Ref, &ir.Fragments{Routes: []*ir.RouteFragment{{Route: forward("/"), Hosts: ir.HostPattern{Value: "*"}}}})
-	expect(t, "declared", onlyRoute(t, tracker, program(virtualHostOf("a.test", forward("/")))).RequestedHosts, []string{"*"})
+	testenv.Equal(t, "declared", onlyRoute(t, tracker, program(virtualHostOf("a.test", forward("/")))).RequestedHosts, []string{"*"})
 	routes, _ := inputsOf(t, NewTracker(), program(virtualHostOf("a.test", forward("/", authority(ir.ValueExact, "b.test")))), mapping)
-	expect(t, "routes that no request reaches", len(routes), 0)
+	testenv.Equal(t, "routes that no request reaches", len(routes), 0)
 }
 
 func TestWWWRedirectBecomesAHostOfItsTarget(t *testing.T) {
@@ -289,31 +282,31 @@ func TestWWWRedirectBecomesAHostOfItsTarget(t *testing.T) {
 		for _, r := range b.routes {
 			got += fmt.Sprint(r.RequestedHosts)
 		}
-		expect(t, name, got, c.want)
+		testenv.Equal(t, name, got, c.want)
 	}
 }
 
 func TestLargeValuesBecomeSharedPlaceholders(t *testing.T) {
 	t.Parallel()
 	b, large := builderOf(mapping, nil, program()), strings.Repeat("x", largeBytes)
-	expect(t, "small text", b.sharedText("x"), "x")
-	expect(t, "placeholder", b.sharedText(large), b.parts[0].Name)
+	testenv.Equal(t, "small text", b.sharedText("x"), "x")
+	testenv.Equal(t, "placeholder", b.sharedText(large), b.parts[0].Name)
 	b.sharedText(large)
-	expect(t, "parts after a second use", len(b.parts), 1)
+	testenv.Equal(t, "parts after a second use", len(b.parts), 1)
 
 	var parts partSet
-	expect(t, "small list", parts.ranges([]string{"a"}), []string{"a"})
-	expect(t, "small map", parts.entries(map[string]string{"a": "b"}), map[string]string{"a": "b"})
-	expect(t, "large list", len(parts.ranges(make([]string, largeRanges))), 1)
+	testenv.Equal(t, "small list", parts.ranges([]string{"a"}), []string{"a"})
+	testenv.Equal(t, "small map", parts.entries(map[string]string{"a": "b"}), map[string]string{"a": "b"})
+	testenv.Equal(t, "large list", len(parts.ranges(make([]string, largeRanges))), 1)
 	parts.entries(map[string]string{"a": large})
-	expect(t, "parts of the large list and map", len(parts), 2)
+	testenv.Equal(t, "parts of the large list and map", len(parts), 2)
 }
 
 func TestAllowListKeepsItsPlaceholderOnlyWithoutOtherRanges(t *testing.T) {
 	t.Parallel()
 	none, office := ir.AddressRange{Prefix: "0.0.0.0", Bits: 32}, ir.AddressRange{Prefix: "192.0.2.0", Bits: 24}
 	for want, allow := range map[string][]ir.AddressRange{"0.0.0.0/32": {none}, "192.0.2.0/24": {none, office}} {
-		expect(t, want, ipRules([]*ir.AddressRules{{Allow: allow}}, false).Allow, []string{want})
+		testenv.Equal(t, want, ipRules([]*ir.AddressRules{{Allow: allow}}, false).Allow, []string{want})
 	}
 }
 
@@ -327,8 +320,8 @@ func TestOnlyKnownRequestHeadersInstructTheRouter(t *testing.T) {
 	r.RequestHeaders = header("x-envoy-other", "9")
 	r.ResponseHeaders = header("x-envoy-max-retries", "9")
 	got := described(mapping, r)
-	expect(t, "retries", got.Retries, &Retries{Attempts: 1, On: []string{"5xx"}, PerTryTimeout: new(int64(5))})
-	expect(t, "source field", got.HeaderChanges[0].Field, "spec.add_request_headers.x-envoy-other")
+	testenv.Equal(t, "retries", got.Retries, &Retries{Attempts: 1, On: []string{"5xx"}, PerTryTimeout: new(int64(5))})
+	testenv.Equal(t, "source field", got.HeaderChanges[0].Field, "spec.add_request_headers.x-envoy-other")
 }
 
 func TestShadowMappingOwnsOnlyItsMirror(t *testing.T) {
@@ -348,6 +341,6 @@ func TestShadowMappingOwnsOnlyItsMirror(t *testing.T) {
 	} {
 		b := builderOf(mapping, &ir.Fragments{Routes: c.own}, program())
 		b.SetFragments(other, &ir.Fragments{Routes: c.other})
-		expect(t, name, len(b.ownPart(live).Forward.Mirrors), c.want)
+		testenv.Equal(t, name, len(b.ownPart(live).Forward.Mirrors), c.want)
 	}
 }

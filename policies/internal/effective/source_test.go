@@ -9,6 +9,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -48,7 +49,7 @@ func TestInputFieldMapsToTheFieldOfItsSource(t *testing.T) {
 		"Gateway":              {stream(gatewayGroup, "Gateway"), "backends", "spec"},
 		"custom route":         {stream("example.com", "TCPRoute"), "backends", "spec"},
 	} {
-		expect(t, name, c.source.Field(c.path), c.want)
+		testenv.Equal(t, name, c.source.Field(c.path), c.want)
 	}
 }
 
@@ -71,7 +72,7 @@ func TestBackendHasItsSourceField(t *testing.T) {
 		"first of a list": {Source{api: ingressAPI, at: "spec.p.splits[0]"}, false, false, "spec.p.splits[0].backend false"},
 	} {
 		field, primary := b.backendField(c.source, Backend{Namespace: "shop", Service: "a", Mirror: c.mirror, Standby: c.standby})
-		expect(t, name, fmt.Sprint(field, " ", primary), c.want)
+		testenv.Equal(t, name, fmt.Sprint(field, " ", primary), c.want)
 	}
 }
 
@@ -113,17 +114,17 @@ func TestFieldIsInheritedUnlessTheObjectSetsIt(t *testing.T) {
 		"beside bypassed auth":  {mapping, bypassed, "ip_rules", true},
 	} {
 		r := builtRoute{Route: &c.route, source: routeSource(c.object, &ir.RouteFragment{At: "spec.rules[0]"})}
-		expect(t, name, builderOf(c.object, nil, program()).inheritedFields(r).has(c.field), c.want)
+		testenv.Equal(t, name, builderOf(c.object, nil, program()).inheritedFields(r).has(c.field), c.want)
 	}
 	byHeaders := builderOf(mapping, nil, program()).inheritedFields(builtRoute{Route: &plain, source: Source{timeout: "spec.t", attempts: "spec.a"}})
-	expect(t, "router headers", []bool{byHeaders.has("timeout_ms"), byHeaders.has("retries")}, []bool{false, false})
+	testenv.Equal(t, "router headers", []bool{byHeaders.has("timeout_ms"), byHeaders.has("retries")}, []bool{false, false})
 }
 
 func TestMissingDependsOnTheRelevantFields(t *testing.T) {
 	t.Parallel()
 	in := &Input{inherited: described(mapping, forward("/")).inherited}
 	for fields, want := range map[string]snapshot.Missing{"": 0, "timeout_ms": snapshot.MissingSetting, "timeout_ms ip_rules": snapshot.MissingGuard} {
-		expect(t, fields, in.Missing(func([]string, func(string) bool) []string { return strings.Fields(fields) }), want)
+		testenv.Equal(t, fields, in.Missing(func([]string, func(string) bool) []string { return strings.Fields(fields) }), want)
 	}
 	for name, c := range map[string]struct {
 		path, field string
@@ -139,7 +140,7 @@ func TestMissingDependsOnTheRelevantFields(t *testing.T) {
 		"other source":       {"spec.cors", "retries", false},
 		"no source field":    {"spec.cors", "guards", false},
 	} {
-		expect(t, name, Source{api: mappingAPI}.refersTo(c.path, c.field), c.want)
+		testenv.Equal(t, name, Source{api: mappingAPI}.refersTo(c.path, c.field), c.want)
 	}
 }
 
@@ -170,7 +171,7 @@ func TestHelpNamesTheFieldToChange(t *testing.T) {
 		"same field name":     {Input{Source: Source{api: mappingAPI}}, "", "timeout_ms", ""},
 		"other field name":    {Input{Source: Source{api: gatewayAPI, at: "spec.rules[0]"}}, "", "timeout_ms", "in this object, timeout_ms is the field spec.rules[0].timeouts.request"},
 	} {
-		expect(t, name, c.input.Help(&snapshot.Diagnostic{Object: snapshot.Ref{Kind: c.kind}, Path: c.path, Message: c.path + " is wrong"}), c.want)
+		testenv.Equal(t, name, c.input.Help(&snapshot.Diagnostic{Object: snapshot.Ref{Kind: c.kind}, Path: c.path, Message: c.path + " is wrong"}), c.want)
 	}
 }
 
@@ -181,16 +182,16 @@ func TestOnlyPoliciesForTheNamespaceSupplySettings(t *testing.T) {
 	b.SetFragments(ir.Origin{Name: "other"}, &ir.Fragments{Policy: &ir.RoutePolicy{Namespaces: []string{"bank"}}})
 	b.SetFragments(ir.Origin{Name: "empty"}, &ir.Fragments{})
 	got := b.settingPolicies(&ir.Route{Policies: []ir.Origin{{Name: "own"}, {Name: "other"}, {Name: "empty"}, {Name: "removed"}}})
-	expect(t, "policies", got, []*ir.RoutePolicy{own})
+	testenv.Equal(t, "policies", got, []*ir.RoutePolicy{own})
 }
 
 func TestExtentIsWithinTheScopeOfAnException(t *testing.T) {
 	t.Parallel()
 	e := ExtentOf(encode(Origin{}, &Route{Hosts: []string{"a.test"}, Match: &Match{Type: "exact", Path: "/a"}}, nil))
-	expect(t, "hosts", []bool{e.WithinHosts([]string{"*.test"}), e.WithinHosts([]string{"b.test"})}, []bool{true, false})
-	expect(t, "paths", e.WithinPaths([]string{"/a"}), true)
+	testenv.Equal(t, "hosts", []bool{e.WithinHosts([]string{"*.test"}), e.WithinHosts([]string{"b.test"})}, []bool{true, false})
+	testenv.Equal(t, "paths", e.WithinPaths([]string{"/a"}), true)
 	e.Rewrite.Pattern = "a"
-	expect(t, "rewritten paths", e.WithinPaths([]string{"/a"}), false)
+	testenv.Equal(t, "rewritten paths", e.WithinPaths([]string{"/a"}), false)
 }
 
 func TestPlacesDifferByHostButNotBySettings(t *testing.T) {
@@ -206,15 +207,15 @@ func TestPlacesDifferByHostButNotBySettings(t *testing.T) {
 		"other route host": {route(Route{RequestedHosts: a}), route(Route{}), false},
 		"other setting":    {route(Route{RequestedHosts: a}), route(Route{RequestedHosts: a, Status: 404}), true},
 	} {
-		expect(t, name, slices.Equal(c.x, c.y), c.same)
+		testenv.Equal(t, name, slices.Equal(c.x, c.y), c.same)
 	}
-	expect(t, "unreadable input", (&Input{JSON: []byte("{")}).Places(), []string{"{"})
+	testenv.Equal(t, "unreadable input", (&Input{JSON: []byte("{")}).Places(), []string{"{"})
 }
 
 func TestHeaderChangesCanBeLeftOutOfAnInput(t *testing.T) {
 	t.Parallel()
 	in := &Input{JSON: []byte(`{"route":{"header_changes":[{}]}}`)}
 	in.JSON = in.WithoutHeaderChanges()
-	expect(t, "with changes", string(in.JSON), `{"route":{"header_changes":[]}}`)
-	expect(t, "without changes", in.WithoutHeaderChanges(), nil)
+	testenv.Equal(t, "with changes", string(in.JSON), `{"route":{"header_changes":[]}}`)
+	testenv.Equal(t, "without changes", in.WithoutHeaderChanges(), nil)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -47,8 +48,8 @@ func TestUnservedStreamComesFromItsFragment(t *testing.T) {
 		c.fragment.Weight = new(5)
 		b := builderOf(c.object, &ir.Fragments{TCPRoutes: []*ir.TCPRouteFragment{&c.fragment}}, program())
 		b.streamRoutes()
-		expect(t, name, describeStreams(b.routes), c.want)
-		expect(t, name, b.routes[0].Weight, new(5))
+		testenv.Equal(t, name, describeStreams(b.routes), c.want)
+		testenv.Equal(t, name, b.routes[0].Weight, new(5))
 	}
 }
 
@@ -78,7 +79,7 @@ func TestObjectIsResponsibleForItsPartOfAStream(t *testing.T) {
 		b.SetFragments(other, &ir.Fragments{TCPRoutes: []*ir.TCPRouteFragment{{Cluster: "copy"}}})
 		b.own = cmp.Or(b.fragments[c.object.Ref], b.own)
 		b.streamRoutes()
-		expect(t, name, describeStreams(b.routes), c.want)
+		testenv.Equal(t, name, describeStreams(b.routes), c.want)
 	}
 }
 
@@ -97,7 +98,7 @@ func TestStreamParentIsTheMostSpecificAttachedListener(t *testing.T) {
 		b.SetFragments(gateway.Ref, &ir.Fragments{Sections: sections})
 		got := b.streamParents(exposure{port: 1, match: ir.ChainMatch{ServerNames: []string{"a.test"}, Transport: "tls"},
 			stream: &ir.FilterChain{Origins: []ir.Origin{gateway.Ref, {Group: gatewayGroup, Kind: "Gateway", Name: "removed"}}}})
-		expect(t, name, got, []Parent{{"Gateway", "shop", "g", c.want, 1, "shop/g"}})
+		testenv.Equal(t, name, got, []Parent{{"Gateway", "shop", "g", c.want, 1, "shop/g"}})
 	}
 }
 
@@ -118,6 +119,6 @@ func TestHTTPParentIsAListenerOrAGateway(t *testing.T) {
 		"ListenerSet":         {ir.VirtualHost{Listener: "a", Origins: []ir.Origin{set.Ref}}, nil, []Parent{{"ListenerSet", "n1", "s", "a", 80, "n1/g"}}},
 		"removed ListenerSet": {ir.VirtualHost{Listener: "a", Origins: []ir.Origin{removed}}, nil, []Parent{{"ListenerSet", "n", "removed", "a", 80, "n/removed"}}},
 	} {
-		expect(t, name, b.httpParents(&c.host, &binding{port: 80, listener: listenerResource(&ir.Listener{Origins: c.listeners})}), c.want)
+		testenv.Equal(t, name, b.httpParents(&c.host, &binding{port: 80, listener: listenerResource(&ir.Listener{Origins: c.listeners})}), c.want)
 	}
 }

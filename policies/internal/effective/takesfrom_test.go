@@ -7,6 +7,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -87,11 +88,11 @@ func TestRouteTakesFromTheLaterRoutesOfOtherOwners(t *testing.T) {
 		"wildcard yields the name":    {[]*ir.Route{forward("/", notA), foreign("bank/a", "/", a)}, ""},
 		"earlier wildcard yields":     {[]*ir.Route{foreign("bank/a", "/", notA), forward("/", a)}, "a@a.test"},
 	} {
-		expect(t, name, takesFrom(t, successorTracker(), program(virtualHostOf("*", c.routes...)), mapping), c.want)
+		testenv.Equal(t, name, takesFrom(t, successorTracker(), program(virtualHostOf("*", c.routes...)), mapping), c.want)
 	}
 	untenanted := objecttest.WithSpec(v3alpha1.KindMapping, "bank/a", nil)
 	p := program(virtualHostOf("*", foreign("bank/a", "/"), foreign("bank/b", "/")))
-	expect(t, "same namespace", takesFrom(t, successorTracker(), p, untenanted), "")
+	testenv.Equal(t, "same namespace", takesFrom(t, successorTracker(), p, untenanted), "")
 }
 
 func TestRouteTakesFromAWiderHostOnlyIfItsObjectMakesTheNarrowOne(t *testing.T) {
@@ -111,7 +112,7 @@ func TestRouteTakesFromAWiderHostOnlyIfItsObjectMakesTheNarrowOne(t *testing.T) 
 		tracker.SetFragments(wide.Origins[0], &ir.Fragments{Routes: []*ir.RouteFragment{
 			{Route: wide, Hosts: ir.HostPattern{Kind: ir.HostRegex, Value: "a.*"}}, {Route: wide, Hosts: ir.HostPattern{Value: "*"}},
 		}})
-		expect(t, name, takesFrom(t, tracker, program(virtualHostOf("*", wide), narrow), mapping), c.want)
+		testenv.Equal(t, name, takesFrom(t, tracker, program(virtualHostOf("*", wide), narrow), mapping), c.want)
 	}
 }
 
@@ -133,7 +134,7 @@ func TestRouteTakesFromARivalThatTheLinkerDropped(t *testing.T) {
 		tracker := successorTracker()
 		tracker.SetFragments(mapping.Ref, &ir.Fragments{Routes: []*ir.RouteFragment{&c.own}})
 		tracker.SetFragments(rival.Origins[0], &ir.Fragments{Routes: []*ir.RouteFragment{&c.other}})
-		expect(t, name, takesFrom(t, tracker, program(virtualHostOf("*", c.own.Route)), mapping), c.want)
+		testenv.Equal(t, name, takesFrom(t, tracker, program(virtualHostOf("*", c.own.Route)), mapping), c.want)
 	}
 }
 
@@ -149,19 +150,19 @@ func TestStreamTakesFromTheNextWiderServerName(t *testing.T) {
 	own, https := chain("a.b.c.test", tcpMapping.Ref), chain("*.b.c.test", other("https"))
 	https.TCP = nil
 	tracker := successorTracker()
-	expect(t, "alone", takesFrom(t, tracker, served(own), tcpMapping), "")
+	testenv.Equal(t, "alone", takesFrom(t, tracker, served(own), tcpMapping), "")
 	p := served(own, https, chain("*.test", other("next")), chain("*", other("last")))
-	expect(t, "wider names", takesFrom(t, tracker, p, tcpMapping), "next@*.test")
+	testenv.Equal(t, "wider names", takesFrom(t, tracker, p, tcpMapping), "next@*.test")
 
-	expect(t, "turned on again", tracker.TrackSuccessors(true), false)
+	testenv.Equal(t, "turned on again", tracker.TrackSuccessors(true), false)
 	tracker.TrackSuccessors(false)
 	tracker.TrackSuccessors(true)
-	expect(t, "after a pause", takesFrom(t, tracker, p, tcpMapping), "next@*.test")
+	testenv.Equal(t, "after a pause", takesFrom(t, tracker, p, tcpMapping), "next@*.test")
 
 	for _, sni := range []string{"", "a.b.c.test", "other.test"} {
 		fragments := &ir.Fragments{TCPRoutes: []*ir.TCPRouteFragment{{SNI: sni}}}
 		tracker.SetFragments(tcpMapping.Ref, fragments)
 		tracker.SetFragments(other("rival"), fragments)
-		expect(t, "rival for "+sni, strings.Contains(takesFrom(t, tracker, served(own), tcpMapping), "rival"), sni != "other.test")
+		testenv.Equal(t, "rival for "+sni, strings.Contains(takesFrom(t, tracker, served(own), tcpMapping), "rival"), sni != "other.test")
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -37,8 +38,8 @@ func TestUpdatedTrackerEqualsANewOne(t *testing.T) {
 		tracker.Update(c.before)
 		want := onlyRoute(t, NewTracker(), c.after)
 		got := onlyRoute(t, tracker, c.after)
-		expect(t, name, got, want)
-		expect(t, name+" share", got.Backends[0].Share, c.share)
+		testenv.Equal(t, name, got, want)
+		testenv.Equal(t, name+" share", got.Backends[0].Share, c.share)
 	}
 }
 
@@ -66,14 +67,14 @@ func TestUpdateReportsObjectsWhoseListenersChange(t *testing.T) {
 		tracker := NewTracker()
 		tracker.Update(before)
 		changed, _ := tracker.Update(c.after)
-		expect(t, name, changed[ingress.Ref], c.want)
+		testenv.Equal(t, name, changed[ingress.Ref], c.want)
 	}
 
 	tracker := NewTracker()
 	tracker.SetFragments(mapping.Ref, &ir.Fragments{})
 	tracker.SetFragments(ingress.Ref, &ir.Fragments{Sections: []*ir.SectionFragment{{}}})
 	_, dependencies := tracker.Update(&ir.Program{})
-	expect(t, "sections", dependencies, []Dependency{{"sections", ingress.Ref.String()}})
+	testenv.Equal(t, "sections", dependencies, []Dependency{{"sections", ingress.Ref.String()}})
 }
 
 func TestUnservedRouteLosesTheGuardsOfARemovedPolicy(t *testing.T) {
@@ -85,7 +86,7 @@ func TestUnservedRouteLosesTheGuardsOfARemovedPolicy(t *testing.T) {
 		tracker.SetFragments(ir.Origin{Name: name}, &ir.Fragments{Attachments: []ir.Attachment{{Target: mapping.Ref, Policy: policy}}})
 	}
 	tracker.SetFragments(ir.Origin{Name: "removed"}, nil)
-	expect(t, "guards", (&builder{Tracker: tracker, object: mapping}).policyGuards(), []*ir.Feature{guard})
+	testenv.Equal(t, "guards", (&builder{Tracker: tracker, object: mapping}).policyGuards(), []*ir.Feature{guard})
 }
 
 func TestOnlyGatewayRoutesHaveCopiesThatCloseAlone(t *testing.T) {
@@ -107,7 +108,7 @@ func TestOnlyGatewayRoutesHaveCopiesThatCloseAlone(t *testing.T) {
 		v.Listener = c.listener
 		own := &ir.Fragments{Routes: []*ir.RouteFragment{{Route: ownedBy(c.object, forward("/")), Hosts: ir.HostPattern{Value: c.host}}}}
 		inputs, _ := builderOf(c.object, own, program(v)).Inputs(c.object, servicesOf())
-		expect(t, name, slices.ContainsFunc(inputs, func(in Input) bool { return in.Copies != nil }), c.want)
+		testenv.Equal(t, name, slices.ContainsFunc(inputs, func(in Input) bool { return in.Copies != nil }), c.want)
 	}
 }
 
@@ -118,12 +119,12 @@ func TestTrackerFollowsChangesOutsideTheRoutes(t *testing.T) {
 	p.Listeners[0].Origins = []ir.Origin{listener}
 	for _, model := range []ir.SecurityModel{ir.SecurityXFP, ir.SecuritySecure} {
 		tracker.SetFragments(listener, &ir.Fragments{Listeners: []*ir.ListenerFragment{{Security: model}}})
-		expect(t, "clear text with "+string(model), onlyRoute(t, tracker, p).Cleartext, model != ir.SecuritySecure)
+		testenv.Equal(t, "clear text with "+string(model), onlyRoute(t, tracker, p).Cleartext, model != ir.SecuritySecure)
 	}
 	next := *p
 	next.RouteConfigs = []*ir.RouteConfig{{Name: "r", VirtualHosts: p.RouteConfigs[0].VirtualHosts, IgnorePort: true}, {Name: "s"}}
 	changed, _ := tracker.Update(&next)
-	expect(t, "changed by ignoring the port", changed[mapping.Ref], true)
+	testenv.Equal(t, "changed by ignoring the port", changed[mapping.Ref], true)
 }
 
 func TestDomainKeepsItsNewVirtualHost(t *testing.T) {
@@ -131,7 +132,7 @@ func TestDomainKeepsItsNewVirtualHost(t *testing.T) {
 	tracker := NewTracker()
 	tracker.Update(program(&ir.VirtualHost{Name: "old", Domains: []string{"a.test"}}))
 	tracker.Update(program(&ir.VirtualHost{Name: "new", Domains: []string{"a.test"}}))
-	expect(t, "virtual host", tracker.configs["r"].domains["a.test"].node.Name, "new")
+	testenv.Equal(t, "virtual host", tracker.configs["r"].domains["a.test"].node.Name, "new")
 	tracker.Update(program())
-	expect(t, "domains without a virtual host", len(tracker.configs["r"].domains), 0)
+	testenv.Equal(t, "domains without a virtual host", len(tracker.configs["r"].domains), 0)
 }

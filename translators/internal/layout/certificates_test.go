@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -56,7 +57,7 @@ func TestCertificatesShareOnlyWithTheSameClientCheck(t *testing.T) {
 			var l Layout
 			l.ShareRouteConfigs(1)
 			l.Apply(earlier)
-			expect(t, configsOfChains(l.Apply(c.program)), c.want)
+			testenv.Equal(t, "result", configsOfChains(l.Apply(c.program)), c.want)
 		}
 	})
 }
@@ -120,7 +121,7 @@ func TestClearTextOfATLSPortUsesOnlyAnEqualTable(t *testing.T) {
 			var l Layout
 			l.Apply(earlier)
 			got := l.Apply(c.program)
-			expect(t, configsOfChains(got), []string{"a", "b", c.want})
+			testenv.Equal(t, "result", configsOfChains(got), []string{"a", "b", c.want})
 			if got.Listeners[0] != listeners[0] {
 				t.Error("a listener without TLS is replaced")
 			}

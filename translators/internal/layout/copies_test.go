@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -60,8 +61,8 @@ func TestSmallProgramsAreNotHashed(t *testing.T) {
 		"few long hosts": {virtualHost("a.test", slices.Repeat([]*ir.Route{route("/")}, reportedCopies+1)...)},
 	}, func(t *testing.T, hosts []*ir.VirtualHost) {
 		var copies Copies
-		expect(t, len(copies.Check(programOfHosts(hosts))), 0)
-		expect(t, copies.uses.total, 0)
+		testenv.Equal(t, "result", len(copies.Check(programOfHosts(hosts))), 0)
+		testenv.Equal(t, "result", copies.uses.total, 0)
 	})
 }
 
@@ -109,7 +110,7 @@ func TestProbesAndADefaultBackendAreNoReasonToShare(t *testing.T) {
 	for routes, want := range map[int]int{defaultRoutes: 0, defaultRoutes + 1: maxShards} {
 		uses := routeUses{total: 30_000, copies: 30_000, frequent: routes}
 		e := copyEstimate{routes: uses.total, counting: true, linked: uses, shareable: uses}
-		expect(t, e.shardCount(), want)
+		testenv.Equal(t, "result", e.shardCount(), want)
 	}
 }
 
@@ -120,5 +121,5 @@ func TestFewCopiesInALargeProgramAreNotReported(t *testing.T) {
 	for i := range manyCopies {
 		hosts = append(hosts, virtualHost(fmt.Sprintf("h%03d.test", i), shared...))
 	}
-	expect(t, new(Copies).Check(programOfHosts(hosts)), nil)
+	testenv.Equal(t, "result", new(Copies).Check(programOfHosts(hosts)), nil)
 }

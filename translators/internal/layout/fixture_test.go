@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -88,13 +86,6 @@ func describeHosts(hosts []*ir.VirtualHost) (lines []string) {
 		lines = append(lines, line)
 	}
 	return lines
-}
-
-func expect[T any](t *testing.T, got, want T) {
-	t.Helper()
-	if d := cmp.Diff(want, got); d != "" {
-		t.Errorf("(-want +got):\n%s", d)
-	}
 }
 
 // runRows runs a parallel subtest for each row.

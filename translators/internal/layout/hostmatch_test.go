@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -34,7 +35,7 @@ func TestNarrowestConditionGivesARouteItsHost(t *testing.T) {
 		"only an upper bound":        {route("/", hostPrefix("a.test:8")), "*"},
 		"a prefix of the name":       {route("/", hostPrefix("www.")), "*"},
 	}, func(t *testing.T, c row) {
-		expect(t, newTable(nil).info(c.route).host.Name, c.want)
+		testenv.Equal(t, "result", newTable(nil).info(c.route).host.Name, c.want)
 	})
 }
 
@@ -55,7 +56,7 @@ func TestOptionalTrailingDotSelectsBothNames(t *testing.T) {
 		got := slices.DeleteFunc([]string{"a.test", "a.test.", "b.test"}, func(name string) bool {
 			return !info.mayMatch(name, ir.WithoutPort)
 		})
-		expect(t, got, c.want)
+		testenv.Equal(t, "result", got, c.want)
 	})
 }
 
@@ -73,7 +74,7 @@ func TestEachVariantHasItsOwnConditions(t *testing.T) {
 		{true, selector{domain: "*.test", anyPort: true}, []ir.ValueMatch{hostRegex(`(?i).*\.test(?::[^:\]]*)?`)}},
 	} {
 		got := l.variant(r, c.stripped, c.selector)
-		expect(t, got.Match.Headers, c.want)
+		testenv.Equal(t, "result", got.Match.Headers, c.want)
 		if l.variant(r, c.stripped, c.selector) != got {
 			t.Errorf("the variant for %+v does not keep its pointer", c.selector)
 		}

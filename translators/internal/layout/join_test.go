@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -22,7 +23,7 @@ func TestOnlyLongHostsWithPlainDomainsMayBeJoined(t *testing.T) {
 		"no domain":                 {&ir.VirtualHost{Routes: long}, false},
 		"as many domains as routes": {virtualHost("a b c d e f g h i j", long...), false},
 		"a prefix domain":           {virtualHost("www.*", long...), false},
-	}, func(t *testing.T, c row) { expect(t, mayJoin(c.host), c.want) })
+	}, func(t *testing.T, c row) { testenv.Equal(t, "result", mayJoin(c.host), c.want) })
 }
 
 func TestMembersOfAHost(t *testing.T) {
@@ -46,7 +47,7 @@ func TestMembersOfAHost(t *testing.T) {
 		for _, m := range newTable(&ir.RouteConfig{IgnorePort: c.ignorePort}).membersOf(virtualHost(c.domains), nil) {
 			got = append(got, strings.Join(m.domains, " "))
 		}
-		expect(t, got, c.want)
+		testenv.Equal(t, "result", got, c.want)
 	})
 }
 
@@ -70,7 +71,7 @@ func TestHostsAreGroupedOnlyIfABucketServesThemAlike(t *testing.T) {
 		b := &division{host: virtualHost("b.test"), shared: shared, sharedWeight: 10}
 		c.edit(b)
 		classes := newTable(config("c")).groupByShared([]*division{a, b})
-		expect(t, []int{len(classes), len(classes[0].hosts)}, []int{1, c.want})
+		testenv.Equal(t, "result", []int{len(classes), len(classes[0].hosts)}, []int{1, c.want})
 	})
 }
 
@@ -105,7 +106,7 @@ func TestHostsAreJoinedOnlyIfThatSavesManyCopies(t *testing.T) {
 		"a prefix domain is left over": {config("c", append(hostsWith(16, 1, 80), virtualHost("www.*", numbered("/all", 80)...))...), 1},
 	}, func(t *testing.T, c row) {
 		_, others := newTable(c.config).join(c.config.VirtualHosts, &hostUses{})
-		expect(t, len(others), c.want)
+		testenv.Equal(t, "result", len(others), c.want)
 	})
 }
 
@@ -131,7 +132,7 @@ func TestRouteUsesCountsCopiesByHash(t *testing.T) {
 	for _, routes := range [][]*ir.Route{{a}, nil, {a}, other} {
 		u.count(routes, 1, 2, linkedHash)
 	}
-	expect(t, totals(), []int{3, 5, 1, 3, 3})
+	testenv.Equal(t, "result", totals(), []int{3, 5, 1, 3, 3})
 	u.count(other, -1, 2, linkedHash)
-	expect(t, totals(), []int{2, 2, 1, 2, 1})
+	testenv.Equal(t, "result", totals(), []int{2, 2, 1, 2, 1})
 }

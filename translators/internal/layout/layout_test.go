@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -27,7 +28,7 @@ func TestEditOfAVirtualHostReachesTheResult(t *testing.T) {
 	}, func(t *testing.T, after *ir.RouteConfig) {
 		var l Layout
 		l.Apply(programOf(before))
-		expect(t, l.Apply(programOf(after)).RouteConfigs, new(Layout).Apply(programOf(after)).RouteConfigs)
+		testenv.Equal(t, "result", l.Apply(programOf(after)).RouteConfigs, new(Layout).Apply(programOf(after)).RouteConfigs)
 	})
 }
 
@@ -36,7 +37,7 @@ func TestIgnorePortReachesAResultWithTheSameVirtualHosts(t *testing.T) {
 	v := virtualHost("a.test", route("/a"), route("/b", exactHost("b.test")))
 	var l Layout
 	l.Apply(programOf(config("c", v)))
-	expect(t, l.Apply(programOf(ignoringPort(config("c", v)))).RouteConfigs[0].IgnorePort, true)
+	testenv.Equal(t, "result", l.Apply(programOf(ignoringPort(config("c", v)))).RouteConfigs[0].IgnorePort, true)
 }
 
 func TestEmptyTableGetsItsFirstVirtualHost(t *testing.T) {
@@ -44,7 +45,7 @@ func TestEmptyTableGetsItsFirstVirtualHost(t *testing.T) {
 	var l Layout
 	l.Apply(programOf(config("c")))
 	got := l.Apply(programOf(config("c", virtualHost("*", route("/a", exactHost("a.test"))))))
-	expect(t, describeHosts(got.RouteConfigs[0].VirtualHosts), []string{"*:", "a.test: /a"})
+	testenv.Equal(t, "result", describeHosts(got.RouteConfigs[0].VirtualHosts), []string{"*:", "a.test: /a"})
 }
 
 func TestCachesEvictRemovedNodes(t *testing.T) {
@@ -52,8 +53,8 @@ func TestCachesEvictRemovedNodes(t *testing.T) {
 	var l Layout
 	l.Apply(programOf(config("c", virtualHost("a.test"), virtualHost("b.test")), config("d")))
 	l.Apply(programOf(config("c", virtualHost("a.test"))))
-	expect(t, slices.Sorted(maps.Keys(l.configs)), []string{"c"})
-	expect(t, slices.Sorted(maps.Keys(l.configs["c"].hosts)), []string{"a.test"})
+	testenv.Equal(t, "result", slices.Sorted(maps.Keys(l.configs)), []string{"c"})
+	testenv.Equal(t, "result", slices.Sorted(maps.Keys(l.configs["c"].hosts)), []string{"a.test"})
 }
 
 func TestSourceRoutesListsEachRepresentedRouteOnce(t *testing.T) {
@@ -65,7 +66,7 @@ func TestSourceRoutesListsEachRepresentedRouteOnce(t *testing.T) {
 	p := programOf(config("c", virtualHost("*", a, twin, b, all), virtualHost("c.test", all, equal, different)))
 	var l Layout
 	hosts := l.Apply(p).RouteConfigs[0].VirtualHosts
-	expect(t, describeHosts(hosts[1:3]), []string{"a.test a.test:*: /a /all", "b.test: /b /all"})
-	expect(t, l.SourceRoutes(p, hosts[1].Routes), []*ir.Route{a, twin, all, equal})
-	expect(t, l.SourceRoutes(p, hosts[2].Routes[:1]), []*ir.Route{b})
+	testenv.Equal(t, "result", describeHosts(hosts[1:3]), []string{"a.test a.test:*: /a /all", "b.test: /b /all"})
+	testenv.Equal(t, "result", l.SourceRoutes(p, hosts[1].Routes), []*ir.Route{a, twin, all, equal})
+	testenv.Equal(t, "result", l.SourceRoutes(p, hosts[2].Routes[:1]), []*ir.Route{b})
 }

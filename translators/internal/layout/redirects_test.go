@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -40,14 +41,14 @@ func TestOnlyCoveredRedirectsOfTheLinkerAreRemoved(t *testing.T) {
 		"a query":                   {func(r *ir.Route) { r.Match.Query = []ir.ValueMatch{{Name: "q", Kind: ir.ValuePresent}} }, 2},
 	}, func(t *testing.T, c row) {
 		v := virtualHost("a.test", edited(httpsRedirect("/a"), c.edit), edited(httpsRedirect("/a"), c.edit))
-		expect(t, len(withoutCoveredRedirects(v).Routes), c.want)
+		testenv.Equal(t, "result", len(withoutCoveredRedirects(v).Routes), c.want)
 	})
 }
 
 func TestWiderRedirectCoversTheOthersInAnyOrder(t *testing.T) {
 	t.Parallel()
 	v := virtualHost("a.test", httpsRedirect("/a"), httpsRedirect("/b"), httpsRedirect("/a/1"))
-	expect(t, withoutCoveredRedirects(v).Routes, v.Routes[:2])
+	testenv.Equal(t, "result", withoutCoveredRedirects(v).Routes, v.Routes[:2])
 }
 
 func TestSameResponsesIgnoresOnlyTheOriginsOfPlainRedirects(t *testing.T) {
@@ -66,7 +67,7 @@ func TestSameResponsesIgnoresOnlyTheOriginsOfPlainRedirects(t *testing.T) {
 		"scheme":      {func(r *ir.Route) { r.Match.Headers = []ir.ValueMatch{{Name: "x-forwarded-proto", Kind: ir.ValueExact}} }, false},
 	}, func(t *testing.T, c row) {
 		a, b := httpsRedirect("/a"), edited(httpsRedirect("/a"), c.edit)
-		expect(t, []bool{sameResponses(a, b), sameResponses(b, a)}, []bool{c.want, c.want})
+		testenv.Equal(t, "result", []bool{sameResponses(a, b), sameResponses(b, a)}, []bool{c.want, c.want})
 	})
 }
 
@@ -90,6 +91,6 @@ func TestHostsShareOnlyEqualRedirects(t *testing.T) {
 		var l Layout
 		l.SeparateTenants(c.tenants)
 		got := l.Apply(programOf(config("c", virtualHost("a.test", httpsRedirect("/")), c.second)))
-		expect(t, describeHosts(got.RouteConfigs[0].VirtualHosts), c.want)
+		testenv.Equal(t, "result", describeHosts(got.RouteConfigs[0].VirtualHosts), c.want)
 	})
 }

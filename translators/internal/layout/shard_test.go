@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -18,7 +19,7 @@ func TestOnlyAnUnconditional421IsMisdirected(t *testing.T) {
 	withRoute := func(edit func(*ir.Route)) *ir.VirtualHost {
 		return virtualHost("*", edited(noOtherHosts.Routes[0], edit))
 	}
-	expect(t, isMisdirected(rejecting("*")), true)
+	testenv.Equal(t, "result", isMisdirected(rejecting("*")), true)
 	runRows(t, map[string]*ir.VirtualHost{
 		"no route":       virtualHost("*"),
 		"Alt-Svc":        edited(rejecting("*"), func(v *ir.VirtualHost) { v.HTTP3Port = 443 }),
@@ -27,7 +28,7 @@ func TestOnlyAnUnconditional421IsMisdirected(t *testing.T) {
 		"another status": withRoute(func(r *ir.Route) { r.Direct = &ir.DirectResponse{Status: 404} }),
 		"a guard":        withRoute(func(r *ir.Route) { r.Features = []*ir.Feature{{}} }),
 		"one path":       withRoute(func(r *ir.Route) { r.Match.Path = "/a" }),
-	}, func(t *testing.T, v *ir.VirtualHost) { expect(t, isMisdirected(v), false) })
+	}, func(t *testing.T, v *ir.VirtualHost) { testenv.Equal(t, "result", isMisdirected(v), false) })
 }
 
 func TestPartHasAVirtualHostForEachServedName(t *testing.T) {
@@ -61,8 +62,8 @@ func TestPartHasAVirtualHostForEachServedName(t *testing.T) {
 			t.Fatalf("got the part %+v, want the hosts %q", p, c.hosts)
 		}
 		if p != nil {
-			expect(t, describeHosts(p.hosts), c.hosts)
-			expect(t, p.roots, c.roots)
+			testenv.Equal(t, "result", describeHosts(p.hosts), c.hosts)
+			testenv.Equal(t, "result", p.roots, c.roots)
 		}
 	})
 }
@@ -94,7 +95,7 @@ func TestShardOmitsAPartWhoseResponsesWouldChange(t *testing.T) {
 			domains = append(domains, v.Domains...)
 		}
 		slices.Sort(sources)
-		expect(t, sources, strings.Fields(c.sources))
-		expect(t, domains, strings.Fields(c.domains))
+		testenv.Equal(t, "result", sources, strings.Fields(c.sources))
+		testenv.Equal(t, "result", domains, strings.Fields(c.domains))
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -91,14 +92,14 @@ func TestSplitGivesEachNameItsOwnRoutes(t *testing.T) {
 			config("c", virtualHost("a.test", route("/a", name)), virtualHost("b.test a.test")),
 			[]string{"a.test: /a(a.test)", "b.test a.test:"}},
 	}, func(t *testing.T, c row) {
-		expect(t, describeHosts(new(Layout).Apply(programOf(c.config)).RouteConfigs[0].VirtualHosts), c.want)
+		testenv.Equal(t, "result", describeHosts(new(Layout).Apply(programOf(c.config)).RouteConfigs[0].VirtualHosts), c.want)
 	})
 }
 
 func TestSplitKeepsAVirtualHostWithDuplicateDomains(t *testing.T) {
 	t.Parallel()
 	v := virtualHost("*", route("/a", exactHost("a.test")))
-	expect(t, describeHosts(newTable(config("c", virtualHost("*"), v)).split(v)), []string{"*: /a(a.test)"})
+	testenv.Equal(t, "result", describeHosts(newTable(config("c", virtualHost("*"), v)).split(v)), []string{"*: /a(a.test)"})
 }
 
 // routesOfNames returns one route for each of so many host names.
@@ -126,7 +127,7 @@ func TestBucketsKeepWildcardsApartFromTheirNames(t *testing.T) {
 		m.own = []placedRoute{{route: route("/")}}
 		members = append(members, m)
 	}
-	expect(t, describeHosts(table.buckets(virtualHost("*"), routeList{}, members, 1, 1)),
+	testenv.Equal(t, "result", describeHosts(table.buckets(virtualHost("*"), routeList{}, members, 1, 1)),
 		[]string{"*.a.test: /", "*.test: /", "a.test b.test: /(a.test) /(b.test)", "a.test.example: /"})
 }
 
@@ -150,5 +151,5 @@ func TestSplitSizeCountsACopyForEachName(t *testing.T) {
 		"an exact domain": {virtualHost("a.test", routesOfNames(10)...), 10},
 		"ten names":       {virtualHost("*", routesOfNames(10)...), 110},
 		"above the bound": {virtualHost("*", routesOfNames(100)...), 2*100 + freeWeight},
-	}, func(t *testing.T, c row) { expect(t, splitSize(c.host), c.want) })
+	}, func(t *testing.T, c row) { testenv.Equal(t, "result", splitSize(c.host), c.want) })
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -76,8 +77,8 @@ func TestApplyToCluster(t *testing.T) {
 				want = *c.want
 			}
 			r.Apply(validSettings(t, c.spec), &cluster)
-			expect(t, "cluster", cluster, want)
-			expect(t, "warnings", warningsOf(r), c.warning)
+			testenv.Equal(t, "cluster", cluster, want)
+			testenv.Equal(t, "warnings", warningsOf(r), c.warning)
 		})
 	}
 }
@@ -91,14 +92,14 @@ func TestHealthCheckUsesRewrittenHost(t *testing.T) {
 		return cluster.HealthChecks[0], warningsOf(r)
 	}
 	check, _ := apply("grpc: {service: cart}")
-	expect(t, "gRPC", check.GRPC, &ir.GRPCHealthCheck{Service: "cart", Authority: "internal.test"})
+	testenv.Equal(t, "gRPC", check.GRPC, &ir.GRPCHealthCheck{Service: "cart", Authority: "internal.test"})
 	check, _ = apply("http: {path: /}")
-	expect(t, "HTTP", check.HTTP.Host, "internal.test")
+	testenv.Equal(t, "HTTP", check.HTTP.Host, "internal.test")
 	check, warnings := apply("http: {path: /, host: own.test}")
-	expect(t, "written host", check.HTTP.Host, "own.test")
-	expect(t, "warnings for a valid host", warnings, "")
+	testenv.Equal(t, "written host", check.HTTP.Host, "own.test")
+	testenv.Equal(t, "warnings for a valid host", warnings, "")
 	_, warnings = apply("http: {path: /, host: own.test/}")
-	expect(t, "warnings for an invalid host", warnings, "healthCheck.http.host"+cannotWork+`"own.test/" is not a valid host`)
+	testenv.Equal(t, "warnings for an invalid host", warnings, "healthCheck.http.host"+cannotWork+`"own.test/" is not a valid host`)
 }
 
 func TestApplyWarnsAboutRoute(t *testing.T) {
@@ -151,7 +152,7 @@ func TestApplyWarnsAboutRoute(t *testing.T) {
 				c.edit(r)
 			}
 			r.Apply(validSettings(t, c.spec), nil)
-			expect(t, "warnings", warningsOf(r), c.want)
+			testenv.Equal(t, "warnings", warningsOf(r), c.want)
 		})
 	}
 }
@@ -162,10 +163,10 @@ func TestApplyKeepsOtherSettingsOfRoute(t *testing.T) {
 	r.Forward.Upgrades = []string{"WebSocket"}
 	r.Features = []*ir.Feature{{GRPCWeb: &ir.GRPCWeb{}}, {BodyLimit: &ir.BodyLimit{MaxBytes: 1, Buffer: true}}}
 	r.Apply(validSettings(t, "upgrades: [websocket, spdy/3.1], bodyLimit: {maxBytes: 1024}, timeouts: {request: 0s}"), nil)
-	expect(t, "upgrades", r.Forward.Upgrades, []string{"WebSocket", "spdy/3.1"})
-	expect(t, "features", len(r.Features), 2)
-	expect(t, "limit that replaces a buffer", r.Features[1].BodyLimit, &ir.BodyLimit{MaxBytes: 1024, Buffer: true})
-	expect(t, "idle timeout of an unlimited request", r.Forward.IdleTimeoutMillis, new(int64(0)))
+	testenv.Equal(t, "upgrades", r.Forward.Upgrades, []string{"WebSocket", "spdy/3.1"})
+	testenv.Equal(t, "features", len(r.Features), 2)
+	testenv.Equal(t, "limit that replaces a buffer", r.Features[1].BodyLimit, &ir.BodyLimit{MaxBytes: 1024, Buffer: true})
+	testenv.Equal(t, "idle timeout of an unlimited request", r.Forward.IdleTimeoutMillis, new(int64(0)))
 }
 
 func TestUsesClusterIP(t *testing.T) {
@@ -202,8 +203,8 @@ func TestUsesClusterIP(t *testing.T) {
 			if c.edit != nil {
 				c.edit(r, cluster)
 			}
-			expect(t, "result", r.UsesClusterIP(validSettings(t, c.spec), cluster), c.want)
-			expect(t, "has a warning", len(r.Diagnostics) == 1, c.warns)
+			testenv.Equal(t, "result", r.UsesClusterIP(validSettings(t, c.spec), cluster), c.want)
+			testenv.Equal(t, "has a warning", len(r.Diagnostics) == 1, c.warns)
 		})
 	}
 }
@@ -225,8 +226,8 @@ func TestStandbyNeedsServiceOfSameNamespace(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			r, standby := newRoute("HTTPRoute"), &ir.Standby{Policy: snapshot.Ref{Namespace: c.policyNamespace}}
-			expect(t, "has the standby", r.StandbyFor(standby, &c.cluster) == standby, c.warning == "")
-			expect(t, "warnings", warningsOf(r), c.warning)
+			testenv.Equal(t, "has the standby", r.StandbyFor(standby, &c.cluster) == standby, c.warning == "")
+			testenv.Equal(t, "warnings", warningsOf(r), c.warning)
 		})
 	}
 }
@@ -262,7 +263,7 @@ func TestOwnRewriteTakesPrecedence(t *testing.T) {
 			r.Mapping = decodeFlow[v3alpha1.MappingSpec](t, c.mapping)
 			r.Forward.PrefixRewrite = &c.prefix
 			s, _ := ownFieldsOf(t, r, "rewrite: {pattern: ^/a, substitution: /b}")
-			expect(t, "inherits", s.Rewrite != nil, c.inherits)
+			testenv.Equal(t, "inherits", s.Rewrite != nil, c.inherits)
 		})
 	}
 }
@@ -287,22 +288,22 @@ func TestOwnFieldsOfMapping(t *testing.T) {
 
 	r := newMapping(own)
 	s, supplied := ownFieldsOf(t, r, policy)
-	expect(t, "timeouts", []int64{*s.TimeoutMillis, *s.ConnectTimeoutMillis, *s.ConnectionIdleMillis}, []int64{7, 7, 7})
-	expect(t, "retries", s.Retry, &ir.RetryPolicy{On: "5xx", MaxBodyBytes: 9})
-	expect(t, "circuit breaker", s.CircuitBreaker, breaker)
-	expect(t, "fields of the policy", supplied, []string{"timeouts.idle", "circuitBreaker.maxRetries"})
+	testenv.Equal(t, "timeouts", []int64{*s.TimeoutMillis, *s.ConnectTimeoutMillis, *s.ConnectionIdleMillis}, []int64{7, 7, 7})
+	testenv.Equal(t, "retries", s.Retry, &ir.RetryPolicy{On: "5xx", MaxBodyBytes: 9})
+	testenv.Equal(t, "circuit breaker", s.CircuitBreaker, breaker)
+	testenv.Equal(t, "fields of the policy", supplied, []string{"timeouts.idle", "circuitBreaker.maxRetries"})
 
 	// Settings that no policy has must not copy the cluster.
 	s, _ = ownFieldsOf(t, newMapping(own), "")
-	expect(t, "backend settings without a policy", s.BackendSettings, ir.BackendSettings{})
+	testenv.Equal(t, "backend settings without a policy", s.BackendSettings, ir.BackendSettings{})
 
 	s, _ = ownFieldsOf(t, newMapping(nil), policy)
-	expect(t, "timeouts without a cluster", []int64{*s.ConnectTimeoutMillis, *s.ConnectionIdleMillis}, []int64{1000, 1000})
+	testenv.Equal(t, "timeouts without a cluster", []int64{*s.ConnectTimeoutMillis, *s.ConnectionIdleMillis}, []int64{1000, 1000})
 
 	r = newMapping(own)
 	r.Mapping = v3alpha1.MappingSpec{}
 	s, _ = ownFieldsOf(t, r, policy)
-	expect(t, "limit in place of the Module resource's", *s.CircuitBreaker.MaxRequests, 1)
+	testenv.Equal(t, "limit in place of the Module resource's", *s.CircuitBreaker.MaxRequests, 1)
 }
 
 func TestOnlyOwnCORSTakesPrecedence(t *testing.T) {
@@ -311,7 +312,7 @@ func TestOnlyOwnCORSTakesPrecedence(t *testing.T) {
 		r := newRoute("Mapping")
 		r.CORS = &ir.CORS{Global: isGlobal}
 		s, _ := ownFieldsOf(t, r, `cors: {allowOrigins: ["*"]}`)
-		expect(t, "inherits", s.CORS != nil, isGlobal)
+		testenv.Equal(t, "inherits", s.CORS != nil, isGlobal)
 	}
 }
 
@@ -333,7 +334,7 @@ func TestOwnBodyLimitMustBeWritten(t *testing.T) {
 			r.Source.Annotations = map[string]string{"size": c.annotation}
 			r.Features = []*ir.Feature{&c.feature}
 			s, _ := ownFieldsOf(t, r, "bodyLimit: {maxBytes: 9}")
-			expect(t, "inherits", s.BodyLimit != nil, c.inherits)
+			testenv.Equal(t, "inherits", s.BodyLimit != nil, c.inherits)
 		})
 	}
 }
@@ -369,7 +370,7 @@ func TestTimeoutsOfRuleAndPolicy(t *testing.T) {
 				r.Forward.Retry = &ir.RetryPolicy{}
 			}
 			s, supplied := ownFieldsOf(t, r, c.policy)
-			expect(t, "request timeout", *s.TimeoutMillis, c.request)
+			testenv.Equal(t, "request timeout", *s.TimeoutMillis, c.request)
 			var perTry, want *int64
 			if s.Retry != nil {
 				perTry = s.Retry.PerTryTimeoutMillis
@@ -377,8 +378,8 @@ func TestTimeoutsOfRuleAndPolicy(t *testing.T) {
 			if c.perTry > 0 {
 				want = &c.perTry
 			}
-			expect(t, "timeout of a try", perTry, want)
-			expect(t, "the timeout is the policy's", len(supplied) > 0 && supplied[0] == "timeouts.request", c.isFromPolicy)
+			testenv.Equal(t, "timeout of a try", perTry, want)
+			testenv.Equal(t, "the timeout is the policy's", len(supplied) > 0 && supplied[0] == "timeouts.request", c.isFromPolicy)
 		})
 	}
 }

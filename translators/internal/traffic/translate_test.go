@@ -6,10 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -41,15 +40,8 @@ func translateFlow(t *testing.T, text string) (s values, errors []string) {
 func validSettings(t *testing.T, text string) values {
 	t.Helper()
 	s, errors := translateFlow(t, text)
-	expect(t, "errors", errors, nil)
+	testenv.Equal(t, "errors", errors, nil)
 	return s
-}
-
-func expect[T any](t *testing.T, subject string, got, want T) {
-	t.Helper()
-	if d := cmp.Diff(want, got); d != "" {
-		t.Errorf("%s (-want +got):\n%s", subject, d)
-	}
 }
 
 func TestTranslateReportsInvalidValues(t *testing.T) {
@@ -101,7 +93,7 @@ func TestTranslateReportsInvalidValues(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			_, errors := translateFlow(t, c.spec)
-			expect(t, "errors", strings.Join(errors, "\n"), c.want)
+			testenv.Equal(t, "errors", strings.Join(errors, "\n"), c.want)
 		})
 	}
 }
@@ -109,32 +101,32 @@ func TestTranslateReportsInvalidValues(t *testing.T) {
 func TestTranslateKeepsWrittenValues(t *testing.T) {
 	t.Parallel()
 	s := validSettings(t, `loadBalancer: {type: Maglev, cookie: user}, cors: {allowOrigins: ["*"], exposeHeaders: [x-a, "*"]}`)
-	expect(t, "hash", s.LoadBalancer.Hash, []ir.HashPolicy{{Cookie: &ir.HashCookie{Name: "user"}}})
+	testenv.Equal(t, "hash", s.LoadBalancer.Hash, []ir.HashPolicy{{Cookie: &ir.HashCookie{Name: "user"}}})
 	// Unlike in allowHeaders, "*" does not cover all requests, so the names stay.
-	expect(t, "exposed headers", s.CORS.ExposeHeaders, "x-a, *")
+	testenv.Equal(t, "exposed headers", s.CORS.ExposeHeaders, "x-a, *")
 
 	s = validSettings(t, `requestHeaders: {set: {x-a: "%DOWNSTREAM_PEER_SUBJECT%"}, add: {x-b: "%DOWNSTREAM_PEER_SUBJECT%"}}`)
-	expect(t, "headers that a client cannot supply", s.RequestHeaders.Remove, []string{"x-a"})
+	testenv.Equal(t, "headers that a client cannot supply", s.RequestHeaders.Remove, []string{"x-a"})
 
 	for sameSite, want := range map[string][]string{"": nil, "None": nil, "Strict": {"SameSite=Strict"}} {
 		s = validSettings(t, fmt.Sprintf("sessionPersistence: {cookie: s, sameSite: %q}", sameSite))
-		expect(t, "attributes without TLS for sameSite "+sameSite, s.SessionPersistence.SessionPersistence.Attributes, want)
+		testenv.Equal(t, "attributes without TLS for sameSite "+sameSite, s.SessionPersistence.SessionPersistence.Attributes, want)
 	}
 }
 
 func TestCircuitBreakerIsOverriddenByField(t *testing.T) {
 	t.Parallel()
 	const own = "circuitBreaker: {maxRequests: 5}"
-	expect(t, "paths", Paths(new(decodeFlow[spec](t, own))), []string{"spec.circuitBreaker.maxRequests"})
+	testenv.Equal(t, "paths", Paths(new(decodeFlow[spec](t, own))), []string{"spec.circuitBreaker.maxRequests"})
 	s := Override(validSettings(t, "circuitBreaker: {maxRequests: 9, maxRetries: 2}"), validSettings(t, own))
-	expect(t, "limits", s.CircuitBreaker, &ir.CircuitBreaker{MaxRequests: new(uint32(5)), MaxRetries: new(uint32(2))})
+	testenv.Equal(t, "limits", s.CircuitBreaker, &ir.CircuitBreaker{MaxRequests: new(uint32(5)), MaxRetries: new(uint32(2))})
 }
 
 func TestMapNumbersChangesOnlyBoundedSettings(t *testing.T) {
 	t.Parallel()
 	s := validSettings(t, "timeouts: {request: 10s}, backend: {slowStart: 10s}")
 	halved := MapNumbers(s, func(_ string, n int64) int64 { return n / 2 })
-	expect(t, "timeout", *halved.TimeoutMillis, 5000)
-	expect(t, "slow start", *halved.SlowStartMillis, 10000)
-	expect(t, "original timeout", *s.TimeoutMillis, 10000)
+	testenv.Equal(t, "timeout", *halved.TimeoutMillis, 5000)
+	testenv.Equal(t, "slow start", *halved.SlowStartMillis, 10000)
+	testenv.Equal(t, "original timeout", *s.TimeoutMillis, 10000)
 }
