@@ -34,8 +34,29 @@ type sharedKey struct {
 	name  string
 }
 
+// sharedValues holds the results of Shared. A sync.Map is generic inside, so each package that refers to Snapshot would compile it.
+type sharedValues struct {
+	mu    sync.Mutex
+	byKey map[sharedKey]func() *SharedReads
+}
+
+// get calls compute only for a new key, and without the lock.
+func (v *sharedValues) get(key sharedKey, compute func() *SharedReads) *SharedReads {
+	v.mu.Lock()
+	if v.byKey == nil {
+		v.byKey = map[sharedKey]func() *SharedReads{}
+	}
+	once := v.byKey[key]
+	if once == nil {
+		once = sync.OnceValue(compute)
+		v.byKey[key] = once
+	}
+	v.mu.Unlock()
+	return once()
+}
+
 func (s *Snapshot) share(owner any, name string, compute func(*View) any) *SharedReads {
-	once, _ := s.shared.LoadOrStore(sharedKey{owner, name}, sync.OnceValue(func() *SharedReads {
+	return s.shared.get(sharedKey{owner, name}, func() *SharedReads {
 		v := NewView(s)
 		value := compute(v)
 		reads := &SharedReads{Ref{Group: "chancery.dev/shared", Name: name}, make(map[Ref]bool, len(v.refs)), v.kinds, value, owner, compute}
@@ -43,8 +64,7 @@ func (s *Snapshot) share(owner any, name string, compute func(*View) any) *Share
 			reads.refs[r] = true
 		}
 		return reads
-	}))
-	return once.(func() *SharedReads)()
+	})
 }
 
 // Shared returns one part of a value that is computed once per snapshot, owner and name. Use it when the translation of every object

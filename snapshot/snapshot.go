@@ -5,21 +5,18 @@ import (
 	"iter"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
-
-	"github.com/tidwall/btree"
 )
 
 // Snapshot is an immutable view of the world. Deriving one from the last shares everything that did not change; objects
 // are compared by pointer. The zero value is not usable; start from Empty.
 type Snapshot struct {
-	kinds    map[GroupKind]*btree.Map[string, *Object]
-	indexed  *btree.Map[string, *Object] // the entries of every Index
+	kinds    map[GroupKind]objectTree
+	indexed  objectTree // the entries of every Index
 	findings []Diagnostic
 	refused  refusalIndex
 	origin   atomic.Pointer[derivation] // nil after Forget
-	shared   sync.Map                   // see Shared
+	shared   sharedValues
 }
 
 // derivation records how a snapshot differs from the one that it was derived from.
@@ -43,19 +40,7 @@ func (c Change) Ref() Ref {
 
 // Empty returns the snapshot of an empty world.
 func Empty() *Snapshot {
-	return &Snapshot{kinds: map[GroupKind]*btree.Map[string, *Object]{}, indexed: &btree.Map[string, *Object]{}}
-}
-
-// key orders as Ref.Compare does: nothing sorts before the separator.
-func key(namespace, name string) string { return namespace + "\x00" + name }
-
-// cloning guards the mark that a tree's copy leaves on the tree itself: several may derive from one snapshot at a time.
-var cloning sync.Mutex
-
-func clone(t *btree.Map[string, *Object]) *btree.Map[string, *Object] {
-	cloning.Lock()
-	defer cloning.Unlock()
-	return t.Copy()
+	return &Snapshot{kinds: map[GroupKind]objectTree{}, indexed: noObjects}
 }
 
 // Derive returns the snapshot in which each object of put stands in place of the one of the same Ref, and no object of
@@ -63,7 +48,7 @@ func clone(t *btree.Map[string, *Object]) *btree.Map[string, *Object] {
 // findings are the source's own diagnostics about the whole input (files that do not parse, objects that fail their
 // schema); they replace those of the base. The receiver stays as it was.
 func (s *Snapshot) Derive(put []*Object, remove []Ref, findings []Diagnostic) *Snapshot {
-	n := &Snapshot{kinds: make(map[GroupKind]*btree.Map[string, *Object], len(s.kinds)), indexed: s.indexed, findings: findings}
+	n := &Snapshot{kinds: make(map[GroupKind]objectTree, len(s.kinds)), indexed: s.indexed, findings: findings}
 	origin := &derivation{base: s}
 	if len(s.kinds) > 0 {
 		n.origin.Store(origin)
@@ -74,23 +59,19 @@ func (s *Snapshot) Derive(put []*Object, remove []Ref, findings []Diagnostic) *S
 	owned := map[GroupKind]bool{}
 	ownIndexed := false
 	var last GroupKind
-	var lastTree *btree.Map[string, *Object]
+	var lastTree objectTree
 	// tree returns the kind's tree to be written to; most objects are of the same kind as the one before.
-	tree := func(k GroupKind) *btree.Map[string, *Object] {
+	tree := func(k GroupKind) objectTree {
 		if k == last && lastTree != nil {
 			return lastTree
 		}
-		t := n.kinds[k]
+		t := n.objects(k)
 		if !owned[k] {
-			if t == nil {
-				t = &btree.Map[string, *Object]{}
-			} else {
-				t = clone(t)
-			}
+			t = t.clone()
 			n.kinds[k], owned[k] = t, true
 		}
 		if !ownIndexed && len(indexes[k]) > 0 {
-			n.indexed, ownIndexed = clone(n.indexed), true
+			n.indexed, ownIndexed = n.indexed.clone(), true
 		}
 		last, lastTree = k, t
 		return t
@@ -122,7 +103,7 @@ func (s *Snapshot) Derive(put []*Object, remove []Ref, findings []Diagnostic) *S
 	for _, o := range put {
 		k, name := o.GroupKind(), key(o.Namespace, o.Name)
 		if there := s.kinds[k]; there != nil {
-			if was, _ := there.Get(name); was != nil && was.Hash == o.Hash {
+			if was := there.named(o.Namespace, o.Name); was != nil && was.Hash == o.Hash {
 				if o = was; n.kinds[k] == there {
 					continue
 				}
@@ -166,12 +147,7 @@ func (s *Snapshot) Forget() { s.origin.Store(nil) }
 
 // Get returns the object, or nil.
 func (s *Snapshot) Get(k GroupKind, namespace, name string) *Object {
-	t := s.kinds[k]
-	if t == nil {
-		return nil
-	}
-	o, _ := t.Get(key(namespace, name))
-	return o
+	return s.objects(k).named(namespace, name)
 }
 
 // List yields every object of the kind, sorted by namespace and name.
@@ -304,34 +280,33 @@ func compare(old, new *Snapshot) []Change {
 	})
 	out := make([]Change, 0, total)
 	for _, k := range kinds {
-		before := old.objects(k).Iter()
-		more := before.First()
+		before := old.objects(k).Values()
 		for o := range new.List(k) {
-			for more && before.Value() != o && before.Value().Ref.Compare(o.Ref) < 0 {
-				out = append(out, Change{Old: before.Value()})
-				more = before.Next()
+			for len(before) > 0 && before[0] != o && before[0].Ref.Compare(o.Ref) < 0 {
+				out = append(out, Change{Old: before[0]})
+				before = before[1:]
 			}
 			switch {
-			case !more || before.Value() != o && before.Value().Ref.Compare(o.Ref) > 0:
+			case len(before) == 0 || before[0] != o && before[0].Ref.Compare(o.Ref) > 0:
 				out = append(out, Change{New: o})
 			default:
-				if was := before.Value(); was != o {
+				if was := before[0]; was != o {
 					out = append(out, Change{was, o})
 				}
-				more = before.Next()
+				before = before[1:]
 			}
 		}
-		for ; more; more = before.Next() {
-			out = append(out, Change{Old: before.Value()})
+		for _, was := range before {
+			out = append(out, Change{Old: was})
 		}
 	}
 	return out
 }
 
 // objects returns the tree of the kind.
-func (s *Snapshot) objects(k GroupKind) *btree.Map[string, *Object] {
+func (s *Snapshot) objects(k GroupKind) objectTree {
 	if t := s.kinds[k]; t != nil {
 		return t
 	}
-	return &btree.Map[string, *Object]{}
+	return noObjects
 }

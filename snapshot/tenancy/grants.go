@@ -110,7 +110,7 @@ type Grants struct {
 	owners   map[string]Owner
 	hosts    map[string]*Tenant // nil for a shared host
 	ports    map[int]*Tenant
-	reserved *hostname.Index[string]
+	reserved hostIndex
 	// granted holds the namespaces of the Services in Backends.
 	granted map[string]bool
 	// unassigned is the owner of the namespaces that owners lacks.
@@ -205,6 +205,11 @@ func (g *Grants) TenantOfDomains(domains []string) (name string) {
 		name = owner.Name
 	}
 	return name
+}
+
+// hostIndex is a *hostname.Index. The interface keeps its generic methods out of the packages that refer to Grants.
+type hostIndex interface {
+	Overlapping(pattern string) []string
 }
 
 // ReservedOverlapping returns the elements of Reserved that overlap a host pattern.
