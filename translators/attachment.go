@@ -19,7 +19,7 @@ type platformChecker interface{ IsPlatform(namespace string) bool }
 func (c *Compiler) attachPolicies(x *compilation) {
 	x.report(attach.CheckAuthServiceBody(x.Admitted, x.linked.Program))
 	c.attachUnappliedGuards(x)
-	c.attachments.Grants = c.tenancy.Grants()
+	c.attachments.SetGrants(c.tenancy.Grants())
 	r := c.attachments.Apply(x.Admitted, x.linked.Program, x.linked.Requests)
 	r.ClosedChains = append(r.ClosedChains, x.streamsWithUnknownClients(r.Program)...)
 	x.linked.Program, x.linked.Requests = c.targets.CloseStreams(r.Program, r.Requests, r.ClosedChains)

@@ -65,13 +65,17 @@ type Compiler struct {
 	admitter   Admitter
 	extender   Extender
 	guardrails Guardrails
+	// merger is nil without merge policies.
+	merger attach.Merger
+	// isPreview is set for a result of Preview.
+	isPreview bool
 	// adjust receives the fragments of each object. See Preview.
 	adjust func(*snapshot.Object, *ir.Fragments) *ir.Fragments
 	// restrict closes the routes that must not be served. See Restrict.
 	restrict func(*compilation) *ir.Program
 	// keys is nil without UseKeys.
 	keys      func(*ir.Program, envoy.KeySource) []byte
-	discovery discovery.Stage
+	discovery urlDiscoverer
 
 	byKind       map[snapshot.GroupKind]FrontEnd
 	lastInput    *snapshot.Snapshot // the last snapshot as it was passed in
@@ -84,12 +88,12 @@ type Compiler struct {
 	expiries       expiries
 	diagnostics    diagnosticList
 	statuses       statusTracker
-	linker         *linker.Linker
+	linker         fragmentLinker
 	endpoints      *endpointTable
 	zones          zoneCopies
-	layout         layout.Layout
+	layout         routeLayout
 	copies         layout.Copies
-	emitter        *envoy.Emitter
+	emitter        backEnd
 	extensionState extensionState
 	// repeated is set between Refuse and the next compile.
 	repeated bool
@@ -97,12 +101,14 @@ type Compiler struct {
 	delta       delta
 	keepsRoutes bool
 
-	targets     *targets.Resolver
-	attachments attach.Stage
-	sessions    attach.Sessions
+	targets     targetResolver
+	attachments policyAttacher
+	sessions    sessionSeparator
 	// unappliedGuards are the attachments of attachUnappliedGuards, by policy.
 	unappliedGuards map[snapshot.Ref]*ir.Fragments
-	unknownClients  ir.Rewriter[struct{}]
+	// unguardedRoutes and unknownClients are the caches of closeUnguarded and closeUnknownClients.
+	unguardedRoutes routeCloser
+	unknownClients  routeCloser
 	// withheld are the RoutePolicies that were not admitted.
 	withheld map[snapshot.Ref]*snapshot.Object
 
@@ -113,30 +119,37 @@ type Compiler struct {
 }
 
 // New returns a compiler that has compiled the empty snapshot.
-func New(o Options) *Compiler {
+func New(o Options) *Compiler { return newCompiler(o, false) }
+
+func newCompiler(o Options, isPreview bool) *Compiler {
 	c := &Compiler{
-		options:        o,
-		passes:         pipeline(),
-		admitter:       cmp.Or[Admitter](o.Admitter, admitAll{}),
-		extender:       cmp.Or[Extender](o.Extender, noExtension{}),
-		guardrails:     o.Guardrails,
-		adjust:         func(_ *snapshot.Object, f *ir.Fragments) *ir.Fragments { return f },
-		byKind:         map[snapshot.GroupKind]FrontEnd{},
-		lastInput:      snapshot.Empty(),
-		lastAdmitted:   snapshot.Empty(),
-		translations:   map[snapshot.Ref]*translation{},
-		readers:        map[snapshot.Ref]*readers{},
-		sharedReads:    map[snapshot.Ref]*snapshot.SharedReads{},
-		kindReaders:    map[snapshot.GroupKind]int{},
-		expiries:       expiries{byObject: map[snapshot.Ref]time.Time{}},
-		closures:       map[snapshot.Ref][]ir.Closure{},
-		extensionState: extensionState{snapshot: snapshot.Empty(), rewritten: map[*ir.Resource]*rewrittenResource{}, needs: map[*ir.Resource]*cachedNeeds{}},
-		diagnostics:    newDiagnosticList(o.Locate),
-		statuses:       newStatusTracker(),
-		targets:        targets.NewResolver(),
-		linker:         linker.New(),
-		endpoints:      newEndpointTable(o.ZoneRouting),
-		emitter:        envoy.NewEmitter(envoy.Options{Version: o.EnvoyVersion, ClientTimeouts: o.ClientTimeouts, ZoneRouting: o.ZoneRouting}),
+		options:         o,
+		passes:          pipeline(),
+		admitter:        cmp.Or[Admitter](o.Admitter, admitAll{}),
+		extender:        cmp.Or[Extender](o.Extender, noExtension{}),
+		guardrails:      o.Guardrails,
+		isPreview:       isPreview,
+		adjust:          func(_ *snapshot.Object, f *ir.Fragments) *ir.Fragments { return f },
+		byKind:          map[snapshot.GroupKind]FrontEnd{},
+		lastInput:       snapshot.Empty(),
+		lastAdmitted:    snapshot.Empty(),
+		translations:    map[snapshot.Ref]*translation{},
+		readers:         map[snapshot.Ref]*readers{},
+		sharedReads:     map[snapshot.Ref]*snapshot.SharedReads{},
+		kindReaders:     map[snapshot.GroupKind]int{},
+		expiries:        expiries{byObject: map[snapshot.Ref]time.Time{}},
+		closures:        map[snapshot.Ref][]ir.Closure{},
+		extensionState:  extensionState{snapshot: snapshot.Empty(), rewritten: map[*ir.Resource]*rewrittenResource{}, needs: map[*ir.Resource]*cachedNeeds{}},
+		diagnostics:     newDiagnosticList(o.Locate),
+		statuses:        newStatusTracker(),
+		targets:         targets.NewResolver(),
+		unguardedRoutes: &ir.Rewriter[struct{}]{},
+		unknownClients:  &ir.Rewriter[struct{}]{},
+		sessions:        &attach.Sessions{},
+		discovery:       &discovery.Stage{},
+		layout:          &layout.Layout{},
+		endpoints:       newEndpointTable(o.ZoneRouting),
+		emitter:         envoy.NewEmitter(envoy.Options{Version: o.EnvoyVersion, ClientTimeouts: o.ClientTimeouts, ZoneRouting: o.ZoneRouting}),
 	}
 	if o.Grants == nil {
 		c.options.Grants = func() *tenancy.Grants { return nil }
@@ -151,18 +164,23 @@ func New(o Options) *Compiler {
 		c.omit("merge", "guardrails")
 	}
 	c.Restrict(nil)
-	c.attachments.Merger, _ = c.guardrails.(attach.Merger)
+	c.merger, _ = c.guardrails.(attach.Merger)
+	var isPlatform func(namespace string) bool
 	for _, f := range o.FrontEnds {
 		if r, ok := f.(redactor); ok {
 			c.diagnostics.redactors = append(c.diagnostics.redactors, r)
 		}
 		if p, ok := f.(platformChecker); ok {
-			c.attachments.IsPlatform, c.linker.IsPlatform = p.IsPlatform, p.IsPlatform
+			isPlatform = p.IsPlatform
 		}
 		for _, k := range f.Kinds() {
 			c.byKind[k] = f
 		}
 	}
+	link := linker.New()
+	link.IsPlatform = isPlatform
+	c.linker = link
+	c.attachments = &attach.Stage{Merger: c.merger, IsPlatform: isPlatform, Preview: isPreview}
 	return c
 }
 
@@ -176,11 +194,10 @@ func (c *Compiler) Preview(adjust func(*snapshot.Object, *ir.Fragments) *ir.Frag
 	case DryRunExtender:
 		o.Extender = x.Aside()
 	}
-	preview := New(o)
+	preview := newCompiler(o, true)
 	if adjust != nil {
 		preview.adjust = adjust
 	}
-	preview.attachments.Preview = true
 	preview.omit("ignored-guards", "discover-urls", "merge-queries", "reject-ambiguous", "answer-preflights", "emit", "wasm-xds")
 	return preview
 }

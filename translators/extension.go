@@ -134,9 +134,8 @@ type extensionState struct {
 	attacher  Attacher
 	stale     []snapshot.Ref                // the objects that the attacher wants translated again
 	needs     map[*ir.Resource]*cachedNeeds // the dependencies of resources
-	// unguarded are the source objects whose generated RoutePolicy could not be added. closer closes their routes.
+	// unguarded are the source objects whose generated RoutePolicy could not be added.
 	unguarded map[snapshot.Ref]bool
-	closer    ir.Rewriter[struct{}]
 	// standIns close the targets of lost guards. They are in no snapshot, so policies and tenants' limits do not apply to them.
 	standIns map[snapshot.Ref]*snapshot.Object
 }
@@ -241,7 +240,7 @@ func (c *Compiler) addGenerated(x Extension, s *snapshot.Snapshot) (*snapshot.Sn
 			e.unguarded[o.Parent.Ref] = true
 		}
 		existing := s.Get(o.GroupKind(), o.Namespace, o.Name)
-		if c.attachments.Preview && existing != nil && existing.Root().Ref == o.Root().Ref {
+		if c.isPreview && existing != nil && existing.Root().Ref == o.Root().Ref {
 			continue // The input of a preview has the generated objects, with their mutations.
 		}
 		taken := existing != nil || now[o.Ref] != nil

@@ -37,7 +37,7 @@ func (c *Compiler) standInReaches(o *snapshot.Object) bool {
 
 // standInsFor returns a stand-in for each lost policy. An unchanged one keeps its pointer.
 func (c *Compiler) standInsFor(lost []*snapshot.Object) map[snapshot.Ref]*snapshot.Object {
-	if c.attachments.Preview {
+	if c.isPreview {
 		// Its input has the generated objects, so all their names are taken. The evaluator supplies the stand-ins.
 		return nil
 	}
@@ -71,5 +71,5 @@ func (c *Compiler) closeUnguarded(x *compilation) {
 			closed[o.Ref] = true
 		}
 	}
-	x.Program = e.closer.CloseObjects(x.Program, closed)
+	x.Program = c.unguardedRoutes.CloseObjects(x.Program, closed)
 }

@@ -16,7 +16,7 @@ import (
 // onlyRelabels reports whether the routes of a compile may keep their pointers.
 func (c *Compiler) onlyRelabels(x *compilation) bool {
 	// Wasm modules and merge policies receive whole objects, so their results can depend on labels.
-	hasMergePolicies := c.attachments.Merger != nil && c.attachments.Merger.DefaultsRevision() != nil
+	hasMergePolicies := c.merger != nil && c.merger.DefaultsRevision() != nil
 	if c.delta.untracked || c.extensionState.attacher != nil || hasMergePolicies {
 		return false
 	}

@@ -23,7 +23,7 @@ func (c *Compiler) confineObjects(x *compilation) {
 		if grants != nil {
 			c.tenancy.OwnsService = c.ownsService
 			c.tenancy.WasServed = c.options.WasServed
-			c.tenancy.KeepExcess = c.attachments.Preview
+			c.tenancy.KeepExcess = c.isPreview
 		}
 	}
 	if c.tenancy == nil {

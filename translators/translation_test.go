@@ -331,7 +331,7 @@ func TestRoutesKeepTheirPointersOnlyIfNoStageReadsLabels(t *testing.T) {
 	x := &compilation{changes: []snapshot.Change{{New: webEndpointsObject(t, "10.0.0.1")}}}
 	withAttacher, withMerger := New(Options{}), New(Options{})
 	withAttacher.extensionState.attacher = grantsAttacher{}
-	withMerger.attachments.Merger = activeMerger{}
+	withMerger.merger = activeMerger{}
 	if plain, attached, merged := New(Options{}).onlyRelabels(x), withAttacher.onlyRelabels(x), withMerger.onlyRelabels(x); !plain || attached || merged {
 		t.Errorf("got %t, with an Attacher %t, and with merge policies %t", plain, attached, merged)
 	}

@@ -73,6 +73,9 @@ type Result struct {
 	Attached int
 }
 
+// SetGrants sets Grants.
+func (s *Stage) SetGrants(grants *tenancy.Grants) { s.Grants = grants }
+
 // Update replaces the attachments of one object. Either argument may be nil.
 func (s *Stage) Update(old, now *ir.Fragments) {
 	if s.byTarget == nil {

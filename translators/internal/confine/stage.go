@@ -37,10 +37,15 @@ type Stage struct {
 	rescan bool
 
 	foreign map[snapshot.Ref]foreignFragments
-	tables  ir.Rewriter[*confinedHost]
+	tables  hostRewriter
 
 	pins  pins
 	audit audit
+}
+
+// hostRewriter is an *ir.Rewriter. The interface keeps its generic methods out of the packages that refer to a Stage.
+type hostRewriter interface {
+	Routes(*ir.Program, func(*ir.RouteTable[*confinedHost])) *ir.Program
 }
 
 // New returns the stage for the grants, or nil if grants is nil. serves reports whether an object is meant for this installation.
@@ -49,7 +54,8 @@ func New(grants *tenancy.Grants, serves func(*snapshot.Snapshot, *snapshot.Objec
 		return nil
 	}
 	return &Stage{grants: grants, serves: serves, in: snapshot.Empty(), out: snapshot.Empty(), excessRoots: map[snapshot.GroupKind]refSet{},
-		rejected: map[snapshot.GroupKind]map[snapshot.Ref]snapshot.Diagnostic{}, excess: map[snapshot.GroupKind]refSet{}, audit: newAudit()}
+		rejected: map[snapshot.GroupKind]map[snapshot.Ref]snapshot.Diagnostic{}, excess: map[snapshot.GroupKind]refSet{}, audit: newAudit(),
+		tables: &ir.Rewriter[*confinedHost]{}}
 }
 
 // Grants returns the stage's grants. s may be nil.

@@ -1,0 +1,87 @@
+package translators
+
+import (
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/translators/envoy"
+	"github.com/chancery-gateway/chancery/translators/internal/attach"
+	"github.com/chancery-gateway/chancery/translators/internal/discovery"
+	"github.com/chancery-gateway/chancery/translators/internal/targets"
+	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/linker"
+)
+
+// The Compiler holds its stages through these interfaces, in the order of the passes. Their caches are generic types, and Go would
+// compile the methods of those again in each package that refers to a Compiler or a Result.
+
+// targetResolver is a *targets.Resolver.
+type targetResolver interface {
+	Update(targets.Input) []targets.Result
+	Fragments(yield func(snapshot.Ref, *ir.Fragments) bool)
+	CloseStreams(p *ir.Program, requests []*ir.EndpointRequest, also []*ir.FilterChain) (*ir.Program, []*ir.EndpointRequest)
+}
+
+// fragmentLinker is a *linker.Linker.
+type fragmentLinker interface {
+	SetGrants(*tenancy.Grants)
+	UseTranslatedDefaults(namespaces []string)
+	Link([]linker.Change) linker.Linked
+}
+
+// policyAttacher is an *attach.Stage.
+type policyAttacher interface {
+	SetGrants(*tenancy.Grants)
+	Update(old, now *ir.Fragments)
+	Apply(*snapshot.Snapshot, *ir.Program, []*ir.EndpointRequest) attach.Result
+	GuardModuleRoutes(*snapshot.Snapshot, *ir.Program) *ir.Program
+	RedirectFirst(*ir.Program) (*ir.Program, []snapshot.Diagnostic)
+	MatchEncodedQueries(*snapshot.Snapshot, *ir.Program) (*ir.Program, []snapshot.Diagnostic)
+	DropWrittenQueries(*ir.Program) *ir.Program
+	CheckSharedHosts(*snapshot.Snapshot, *ir.Program) []snapshot.Diagnostic
+	RejectAmbiguous(*ir.Program) (*ir.Program, []snapshot.Diagnostic)
+	AnswerPreflights(*snapshot.Snapshot, *ir.Program) *ir.Program
+	ServicesOf(source snapshot.Ref) []snapshot.Ref
+}
+
+// routeCloser is an *ir.Rewriter.
+type routeCloser interface {
+	CloseObjects(*ir.Program, map[ir.Origin]bool) *ir.Program
+	CloseAddressGuards(p *ir.Program, chains func(*ir.Listener, *ir.FilterChain) bool, routes func(*ir.VirtualHost, *ir.Route) bool) *ir.Program
+}
+
+// sessionSeparator is an *attach.Sessions.
+type sessionSeparator interface {
+	Separate(*ir.Program) *ir.Program
+}
+
+// urlDiscoverer is a *discovery.Stage.
+type urlDiscoverer interface {
+	Apply(*snapshot.Snapshot, *ir.Program, discovery.Documents) discovery.Result
+}
+
+// routeLayout is a *layout.Layout.
+type routeLayout interface {
+	SeparateTenants(*tenancy.Grants)
+	ShareRouteConfigs(count int)
+	Reset()
+	Apply(*ir.Program) *ir.Program
+	RecommendSharing() []snapshot.Diagnostic
+	SourceRoutes(p *ir.Program, arranged []*ir.Route) []*ir.Route
+	SourceChains(arranged []*ir.FilterChain) []*ir.FilterChain
+}
+
+// backEnd is an *envoy.Emitter.
+type backEnd interface {
+	Attribute(grants *tenancy.Grants, routePolicy func(ir.Origin) *ir.RoutePolicy)
+	CountRoutes(grants *tenancy.Grants, routePolicy func(ir.Origin) *ir.RoutePolicy)
+	SetTenants(*tenancy.Grants)
+	SeparateChains(separate bool)
+	SeparateRoutes(separate bool)
+	Emit(*ir.Program) envoy.Output
+	Degraded(*ir.Program) envoy.Degraded
+	MergeChains(ir.ResourceSet) ir.ResourceSet
+	KeySources(*ir.Program) []envoy.KeySource
+	Refuse(texts map[*ir.Unit]string)
+	Verdict([]*ir.Unit) string
+	Against(*ir.Resource, *envoy.Surroundings) string
+}
