@@ -8,6 +8,8 @@ GO ?= go
 export GOFLAGS += -tags=kustomize_disable_go_plugin_support
 # Tests and releases are linked without debug information, so the compiler need not generate it.
 export GOFLAGS += -gcflags=all=-dwarf=false
+# Without the directory in their keys, all clones and worktrees share the entries of the build cache.
+export GOFLAGS += -trimpath
 # The same as in a release, so that the packages are compiled once. Only the race detector needs cgo.
 export CGO_ENABLED := 0
 PYTHON ?= python3
@@ -16,7 +18,7 @@ PACKAGES ?= ./...
 FUZZTIME ?= 20s
 FUZZ ?= .
 SOAK ?= 10m
-VERSION := 0.13.0-dev
+VERSION := 0.14.0-dev
 # Each version needs the hashes of its wheels in .ci/envoy.
 ENVOY_VERSION := 1.40.2
 OLDEST_ENVOY_VERSION := 1.36.4

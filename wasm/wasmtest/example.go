@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -32,9 +31,9 @@ func Example(t testing.TB, name, version string, replacements ...string) []byte 
 	if m := examples.built[key]; m != nil {
 		return m
 	}
-	_, here, _, _ := runtime.Caller(0)
-	from := filepath.Join(filepath.Dir(here), "..", "sdk", "examples", name)
-	dependOnFiles(filepath.Join(filepath.Dir(here), ".."))
+	wasmDir := filepath.Join(moduleDir(t), "wasm")
+	from := filepath.Join(wasmDir, "sdk", "examples", name)
+	dependOnFiles(wasmDir)
 	source, err := os.ReadFile(filepath.Join(from, "main.go"))
 	if err != nil {
 		t.Fatal(err)
@@ -84,6 +83,21 @@ func Example(t testing.TB, name, version string, replacements ...string) []byte 
 	}
 	examples.built[key] = module
 	return module
+}
+
+// packageDir is read at startup, because tests change the working directory.
+var packageDir, _ = os.Getwd()
+
+// moduleDir returns the root of Chancery's source. runtime.Caller has no directory in a build with -trimpath.
+func moduleDir(t testing.TB) string {
+	t.Helper()
+	list := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/chancery-gateway/chancery")
+	list.Dir = packageDir
+	dir, err := list.Output()
+	if err != nil {
+		t.Fatalf("go list: %v", err)
+	}
+	return strings.TrimSpace(string(dir))
 }
 
 // dependOnFiles makes the cached result of the test depend on a directory tree. Go records the size and time of each entry in a
