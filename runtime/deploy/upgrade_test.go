@@ -22,9 +22,9 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// previousRelease returns the binary of 0.12.0. .ci/previous-release puts its chart and CRDs next to it.
+// previousRelease returns the binary of 0.13.0. .ci/previous-release puts its chart and CRDs next to it.
 func previousRelease(t *testing.T) string {
-	return kubetest.Program(t, "chancery", "chancery-601d114b")
+	return kubetest.Program(t, "chancery", "chancery-d53cd28d")
 }
 
 // upgradedSite has a route without a guard, and one that rejects the test's client.
@@ -161,7 +161,7 @@ func (u *upgradeCluster) startPod() *upgradePod {
 	address := fmt.Sprintf("127.89.%d.%d", ports[0]/256, ports[0]%256) // Gateways' bind ports are fixed.
 	pod := newPod(t, u.cluster, u.client, template, "chancery", u.port, ports[1],
 		"--bind-address", address, "--policies", filepath.Join(u.shell.Dir, "deployed"))
-	if strings.Contains(template.Containers[0].Image, ":0.12.0") {
+	if strings.Contains(template.Containers[0].Image, ":0.13.0") {
 		pod.program = previousRelease(t)
 	}
 	pod.start()
