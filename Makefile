@@ -61,7 +61,11 @@ suite = mkdir -p out && $(prefer_downloaded_envoy) && GO="$(GO)" $(GO) run ./.ci
 	-skip-raced=$(SKIP_RACED) -packages '$(LINT_PACKAGES)' $(1) \
 	-json -vet=off -p $(JOBS) -timeout 60m $(2) $(TESTFLAGS) | tee out/$@.json | $(GO) run ./.ci/tally
 # The compiler, the linker and the tests spend much of their time on garbage collection by default.
-test-integration race servers: export GOGC ?= 300
+test-integration race: export GOGC ?= 300
+# One compiler runs on each core, and the limit is for each of them.
+BUILDS := build modules servers module-test out/chancery out/machine-code
+$(BUILDS): export GOGC ?= 800
+$(BUILDS): export GOMEMLIMIT ?= 768MiB
 # Most quick tests have a heap of a few megabytes. The limit is for the others.
 test mutation-test: export GOGC ?= 800
 test mutation-test: export GOMEMLIMIT ?= 1500MiB
@@ -134,7 +138,7 @@ $(CACHE)/site/installed: .ci/site/requirements.txt .ci/site/package-lock.json
 	touch $@
 
 build: ## build bin/chancery
-	$(GO) build -ldflags '-X github.com/chancery-gateway/chancery/runtime/command.Version=$(VERSION)' -o bin/chancery .
+	@GO="$(GO)" .ci/build -ldflags '-w -X github.com/chancery-gateway/chancery/runtime/command.Version=$(VERSION)' -o bin/chancery .
 
 # $(call wasm_module,PACKAGE,FILE) builds a Wasm module and embeds its manifest.
 wasm_module = GOOS=wasip1 GOARCH=wasm $(GO) build -buildmode=c-shared -trimpath -ldflags '-s -w' -o $(2) $(1) && \
