@@ -43,7 +43,7 @@ var restrictsOtherObjects = regexp.MustCompile(`kind: (Policy|Tenant|Translator)
 
 // usualParityCases has the golden cases for each Envoy version. They are named, so that a new case does not replace them.
 var usualParityCases = map[string][]string{
-	"newest": {"gateway-mistakes", "routepolicy-access-log-not-allowed", "two-claims"},
+	"newest": {"gateway-mistakes", "gateway-shares", "routepolicy-access-log-not-allowed", "two-claims"},
 	"oldest": {"fallback-no-rate-limit-server", "ingress-tls", "routepolicy-optional-guards"},
 }
 
@@ -56,19 +56,25 @@ func (d diagnostic) about() string {
 	return snapshot.Ref{Kind: d.Object.Kind, Namespace: d.Object.Namespace, Name: d.Object.Name}.String()
 }
 
-// parseDiagnostics leaves out those about the cluster connection and the serving Envoy, which only a server has, and the notes on
-// unreachable routes, which only check prints.
+// checkOnlyCodes come from analyses that only check runs: unreachable routes, loops, and routes without another controller's policy.
+var checkOnlyCodes = []string{"CH-LINK-036", "CH-LINK-043", "CH-ATTACH-113", "CH-ATTACH-022"}
+
+// missingServiceCodes are the reports of the entry points that assume no Service.
+var missingServiceCodes = []string{"CH-GATEWAY-008", "CH-INGRESS-009", "CH-CLUSTER-009"}
+
+// parseDiagnostics leaves out checkOnlyCodes, and those about the cluster connection and the serving Envoy, which only a server has.
 func parseDiagnostics(text string) []diagnostic {
 	var doc struct{ Diagnostics []diagnostic }
 	json.Unmarshal([]byte(text), &doc) // no diagnostics never equal the expected ones
 	return slices.DeleteFunc(sortedDiagnostics(doc.Diagnostics), func(d diagnostic) bool {
-		return strings.HasPrefix(d.Code, "CH-RUN-") || strings.HasPrefix(d.Code, "CH-KUBE-") || d.Code == "CH-LINK-036"
+		return strings.HasPrefix(d.Code, "CH-RUN-") || strings.HasPrefix(d.Code, "CH-KUBE-") || slices.Contains(checkOnlyCodes, d.Code)
 	})
 }
 
 // withoutPreviewNotes returns the diagnostics of check as the entry points that assume nothing must report them. It verifies the
 // rest: a route that is not checked must be a gap in the summary, and only an error in the default namespace mentions the namespace.
-func withoutPreviewNotes(t *testing.T, checkOutput string) (common []diagnostic) {
+// assuming has the objects for which check has assumed a Service.
+func withoutPreviewNotes(t *testing.T, checkOutput string) (common []diagnostic, assuming []string) {
 	var doc struct{ Summary report.Coverage }
 	if err := json.Unmarshal([]byte(checkOutput), &doc); err != nil {
 		t.Fatalf("%v\n%s", err, checkOutput)
@@ -79,7 +85,11 @@ func withoutPreviewNotes(t *testing.T, checkOutput string) (common []diagnostic)
 		if hasNote && !isErrorInDefault {
 			t.Errorf("%v should not mention the namespace", d)
 		}
-		if d.Code != "CH-FILE-304" {
+		if d.Code == "CH-FILE-303" {
+			assuming = append(assuming, d.about())
+			continue
+		}
+		if d.Code != "CH-FILE-304" && d.Code != "CH-FILE-028" {
 			d.Message = message
 			common = append(common, d)
 			continue
@@ -89,7 +99,7 @@ func withoutPreviewNotes(t *testing.T, checkOutput string) (common []diagnostic)
 			t.Errorf("%v should be a warning, and a gap in the summary", d)
 		}
 	}
-	return sortedDiagnostics(common)
+	return sortedDiagnostics(common), assuming
 }
 
 func sortedDiagnostics(ds []diagnostic) []diagnostic {
@@ -135,9 +145,6 @@ func parityInputs(t *testing.T) (names []string, inputs map[string]manifests) {
 	}
 	names, inputs = []string{"corpus"}, map[string]manifests{"corpus": corpus}
 	for _, path := range cases {
-		if restrictsOtherObjects.MatchString(read(path)) {
-			continue
-		}
 		name := filepath.Base(filepath.Dir(path))
 		names, inputs[name] = append(names, name), manifests{"input.yaml": keys.Replace(read(path))}
 	}
@@ -165,15 +172,19 @@ func TestEntryPointsAgree(t *testing.T) {
 				t.Run(name, func(t *testing.T) {
 					ports := porttest.Free(t, 4)
 					p := &parity{t: t, dir: t.TempDir(), health: fmt.Sprint("127.0.0.1:", ports[0]), webhook: fmt.Sprint("127.0.0.1:", ports[3])}
+					p.restricted = restrictsOtherObjects.MatchString(inputs[name]["input.yaml"])
 					for file, content := range inputs[name].with("parity.yaml", parityObjects) {
 						writeTo(t, p.dir, file, content)
 					}
 					p.flags = []string{"--envoy", envoy, "--policies", policies, "--modules", modules, "--state-dir", t.TempDir(), "--ads-address", "127.0.0.1:0",
-						"--health-address", "127.0.0.1", "--health-port", fmt.Sprint(ports[0]), "--admin-port", fmt.Sprint(ports[1]), "--ready-port", fmt.Sprint(ports[2])}
+						"--health-address", "127.0.0.1", "--health-port", fmt.Sprint(ports[0]), "--admin-port", fmt.Sprint(ports[1]), "--ready-port", fmt.Sprint(ports[2]),
+						"--default-listeners"} // check assumes this setting of the chart.
 					out, errs := p.run("check", p.dir, "--format", "json")
-					p.want = withoutPreviewNotes(t, out)
+					p.want, p.assuming = withoutPreviewNotes(t, out)
 					lacksModuleError := name == "corpus" && len(p.errorCodes("Page/app/home")) != 1
-					if len(p.errorCodes("Mapping/app/denied")) != 1 || lacksModuleError {
+					denials := len(p.errorCodes("Mapping/app/denied"))
+					hasOtherDenials := denials > 1 && !p.restricted
+					if denials == 0 || hasOtherDenials || lacksModuleError {
 						t.Fatalf("check reports\n%s%s", out, errs)
 					}
 					p.commands(permissive, policies, module)
@@ -192,6 +203,10 @@ type parity struct {
 	health, webhook string
 	flags           []string
 	want            []diagnostic
+	// assuming has the objects with a Service that check assumes, and that the other entry points lack.
+	assuming []string
+	// restricted is set if the input matches restrictsOtherObjects.
+	restricted bool
 }
 
 func (p *parity) run(name string, args ...string) (stdout, stderr string) {
@@ -222,6 +237,10 @@ func (p *parity) expectPrinted(command, text string, want []string) {
 }
 
 func (p *parity) expect(command string, got []diagnostic) {
+	got = slices.DeleteFunc(got, func(d diagnostic) bool {
+		lacksService := slices.Contains(missingServiceCodes, d.Code) && slices.Contains(p.assuming, d.about())
+		return lacksService && !slices.Contains(p.want, d)
+	})
 	if !slices.Equal(got, p.want) {
 		p.t.Errorf("%s also reports %v\nand lacks %v", command, difference(got, p.want), difference(p.want, got))
 	}
@@ -237,6 +256,9 @@ func (p *parity) commands(permissive, policies, module string) {
 	p.expectPrinted("diff", errs, p.errorCodes(""))
 	_, errs = p.run("module run", module, "--from", p.dir, "--modules", "")
 	p.expectPrinted("module run", errs, p.errorCodes("Page/app/home"))
+	if len(p.errorCodes("Mapping/app/denied")) > 1 {
+		return // The case's own rules deny it on both sides.
+	}
 	if out, errs := p.run("policy diff", permissive, policies, "--from", p.dir); strings.Count(out, "-> denied") != 1 || !strings.Contains(out, "Mapping/app/denied: admitted -> denied") {
 		p.t.Errorf("policy diff: %s%s", out, errs)
 	}
