@@ -11,7 +11,7 @@ import (
 // This file reads and edits encoded filter chains. Decoding a listener with thousands of certificates would delay each of its edits.
 
 // Field numbers (Envoy docs: config.listener.v3.Listener, FilterChain and Filter, config.core.v3.TransportSocket,
-// DownstreamTlsContext, HttpConnectionManager, Rds and HttpFilter).
+// DownstreamTlsContext, CommonTlsContext, CertificateValidationContext, HttpConnectionManager, Rds and HttpFilter).
 const (
 	fieldChains            protowire.Number = 3
 	fieldDefaultChain      protowire.Number = 25
@@ -20,6 +20,10 @@ const (
 	fieldTransportSocket   protowire.Number = 6
 	fieldSocketConfig      protowire.Number = 3
 	fieldRequireClientCert protowire.Number = 2
+	fieldCommonTLS         protowire.Number = 1
+	fieldCombinedRules     protowire.Number = 8
+	fieldDefaultRules      protowire.Number = 1
+	fieldCertificateNames  protowire.Number = 15
 	fieldRDS               protowire.Number = 3
 	fieldRouteConfigName   protowire.Number = 2
 	fieldHTTPFilters       protowire.Number = 5
@@ -57,10 +61,19 @@ func isDisabled(filter []byte) bool {
 	return false
 }
 
-func requiresClientCertificate(chain []byte) bool {
+func tlsContextOf(chain []byte) []byte {
 	socket := protofield.First(chain, fieldTransportSocket)
-	context := unpack(protofield.First(socket, fieldSocketConfig), ".DownstreamTlsContext")
-	return len(protofield.First(context, fieldRequireClientCert)) > 0 // A BoolValue with false is empty.
+	return unpack(protofield.First(socket, fieldSocketConfig), ".DownstreamTlsContext")
+}
+
+func requiresClientCertificate(chain []byte) bool {
+	return len(protofield.First(tlsContextOf(chain), fieldRequireClientCert)) > 0 // A BoolValue with false is empty.
+}
+
+// certificateNames returns the matchers for the subject alternative names of which a client's certificate must have one.
+func certificateNames(chain []byte) [][]byte {
+	combined := protofield.First(protofield.First(tlsContextOf(chain), fieldCommonTLS), fieldCombinedRules)
+	return protofield.Values(protofield.First(combined, fieldDefaultRules), fieldCertificateNames)
 }
 
 // editRouteConfigName replaces the name under which a filter chain subscribes to its routes.

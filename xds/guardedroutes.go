@@ -38,6 +38,9 @@ func guardsSuffix(chain []byte) string {
 	if requiresClientCertificate(chain) {
 		guards = append(guards, "client certificate"...)
 	}
+	for _, name := range certificateNames(chain) {
+		guards = append(guards, name...)
+	}
 	for _, filter := range httpFiltersOf(chain) {
 		if isChainGuard(filter) {
 			guards = append(guards, filter...)
@@ -58,7 +61,9 @@ type guardedListener struct {
 
 func newGuardedListener(given *ir.Resource) guardedListener {
 	l := guardedListener{suffixes: map[string][]string{}}
+	checksNames := false
 	l.resource = withRenamedRoutes(given, func(chain []byte, routes string) string {
+		checksNames = checksNames || len(certificateNames(chain)) > 0
 		suffix := guardsSuffix(chain)
 		if !slices.Contains(l.suffixes[routes], suffix) {
 			l.suffixes[routes] = append(l.suffixes[routes], suffix)
@@ -68,6 +73,9 @@ func newGuardedListener(given *ir.Resource) guardedListener {
 	if l.resource != given {
 		// An Envoy that has this listener from an earlier release must get it again, because its route configurations have other names.
 		l.resource.Version += "0"
+	}
+	if checksNames { // The same holds for 0.13.0, whose hash lacks the certificate names.
+		l.resource.Version += "1"
 	}
 	return l
 }

@@ -1,15 +1,18 @@
 package xds
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/cespare/xxhash/v2"
 	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	hcm "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
+	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
@@ -74,6 +77,36 @@ func TestRoutesAreNamedAfterTheGuardsOfTheirChain(t *testing.T) {
 	}
 	if got := namesOf(s.Served()[ir.TypeRouteConfig]); !slices.Equal(got, []string{"routes"}) {
 		t.Errorf("the routes to store are %v, want the given name", got)
+	}
+}
+
+func TestRoutesAreNamedAfterCertificateNames(t *testing.T) {
+	published := func(names ...string) (routes, version string) {
+		rules := &tlsv3.CertificateValidationContext{}
+		for _, name := range names {
+			exact := &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Exact{Exact: name}}
+			rules.MatchTypedSubjectAltNames = append(rules.MatchTypedSubjectAltNames, &tlsv3.SubjectAltNameMatcher{Matcher: exact})
+		}
+		combined := &tlsv3.CommonTlsContext_CombinedValidationContext{
+			CombinedValidationContext: &tlsv3.CommonTlsContext_CombinedCertificateValidationContext{DefaultValidationContext: rules},
+		}
+		context := anyOf(t, &tlsv3.DownstreamTlsContext{
+			RequireClientCertificate: wrapperspb.Bool(true), CommonTlsContext: &tlsv3.CommonTlsContext{ValidationContextType: combined},
+		})
+		chain := chainWith(t)
+		chain.TransportSocket = &core.TransportSocket{ConfigType: &core.TransportSocket_TypedConfig{TypedConfig: context}}
+		given := siteWith(t, "1", chain)[ir.TypeListener][0]
+		listener := newGuardedListener(given).resource
+		return routeNamesOf(t, listener)[0], strings.TrimPrefix(listener.Version, given.Version)
+	}
+	// An Envoy that outlives an upgrade from 0.13.0 has this name and version.
+	released := fmt.Sprintf("routes%s%016x", ir.GuardsMark, xxhash.Sum64String("client certificate"))
+	if routes, version := published(); routes != released || version != "0" {
+		t.Errorf("without names, the routes are %s and the version ends with %s", routes, version)
+	}
+	one, version := published("anna")
+	if two, _ := published("anna", "ben"); one == released || one == two || version == "0" {
+		t.Errorf("with names, the routes are %s and %s, and the version ends with %s", one, two, version)
 	}
 }
 

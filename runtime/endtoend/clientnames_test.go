@@ -1,8 +1,10 @@
 package endtoend
 
 import (
+	"bufio"
 	"crypto/tls"
 	"fmt"
+	"net/http"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -89,6 +91,51 @@ func TestClientNamesOnEnvoy(t *testing.T) {
 		s.gateway.write("edited.yaml", namedClients("subjectAltNames: [anna.clients.test], mode: AllowInsecureFallback"))
 		awaitAdmitted("b.test")
 		awaitAdmitted("a.test", names...)
+	})
+}
+
+func TestOpenConnectionPassesTheOldGuardOrTheNewNames(t *testing.T) {
+	onBothEnvoys(t, func(t *testing.T, args ...string) {
+		s, ca := newBalancedSite(t, "--namespace=app"), newTestCA(t)
+		defer s.finish()
+		s.base = join(s.base, ourClass, ca.configMap(), edgeWithListeners(porttest.Free(t, 1)[0], s.port, "a", "b"),
+			v1Object("HTTPRoute", "web", "parentRefs: [{name: edge}], rules: [{name: web, backendRefs: [{name: a, port: 80}]}, "+
+				"{matches: [{path: {value: /slow}}], backendRefs: [{name: slow, port: 80}]}]"))
+		s.start(join(namedClients(""), policyOn("office", "HTTPRoute/web/web", officeOnly)), args...)
+		clientOf := func(name string) *tls.Config {
+			certificate, err := tls.X509KeyPair(ca.issue(name))
+			if err != nil {
+				t.Fatal(err)
+			}
+			return insecureFor("b.test", certificate)
+		}
+		anna, ben := clientOf("anna.test"), clientOf("ben.test")
+		status := func(client *tls.Config, path string) int {
+			a, _ := sendRequest(t, "GET", s.url(path), "b.test", client) // A failure has the status 0.
+			return a.status
+		}
+		testenv.Eventually(t, "the allow list rejects the client", func() bool { return status(ben, "/") == 403 })
+		open, err := tls.Dial("tcp", fmt.Sprint("127.0.0.1:", s.port), ben)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer open.Close()
+		responses := bufio.NewReader(open)
+		expectRejection := func() {
+			t.Helper()
+			fmt.Fprint(open, "HEAD / HTTP/1.1\r\nHost: b.test\r\n\r\n")
+			response, err := http.ReadResponse(responses, &http.Request{Method: "HEAD"})
+			if err != nil || response.StatusCode != 403 {
+				t.Fatalf("the open connection gets %v, %v", response, err)
+			}
+		}
+		expectRejection()
+		s.held.Go(func() { testenv.Same(t, "the status of the held request", status(ben, "/slow"), 200) })
+		testenv.Eventually(t, "the request is held", func() bool { return s.arrived.Load() > 0 })
+
+		s.gateway.write("edited.yaml", namedClients("subjectAltNames: [anna.test]"))
+		testenv.Eventually(t, "the names replace the allow list", func() bool { return status(anna, "/") == 200 && status(ben, "/") == 0 })
+		expectRejection()
 	})
 }
 
