@@ -78,9 +78,9 @@ func TestDefaultsSetTheAccessLog(t *testing.T) {
 		want                    summary
 	}{
 		{"unquoted Off", "level: false", "", summary{level: "Off"}},
-		{"JSON", "format: JSON", "", summary{traceID: "%TRACE_ID%", fields: standard + 2}},
-		{"fields", plan, "", summary{plan: "gold", traceID: "%TRACE_ID%", fields: standard + 3, origins: "chancery-defaults"}},
-		{"fields and a path", plan, "envoy_log_path: /log", summary{plan: "gold", traceID: "%TRACE_ID%", fields: standard + 3, origins: "chancery-defaults ambassador"}},
+		{"JSON", "format: JSON", "", summary{traceID: "%TRACE_ID%", fields: standard + 3}},
+		{"fields", plan, "", summary{plan: "gold", traceID: "%TRACE_ID%", fields: standard + 4, origins: "chancery-defaults"}},
+		{"fields and a path", plan, "envoy_log_path: /log", summary{plan: "gold", traceID: "%TRACE_ID%", fields: standard + 4, origins: "chancery-defaults ambassador"}},
 		{"typed JSON of the Module resource", "", "envoy_log_type: typed_json", summary{fields: standard, typed: true}},
 		{"empty format of the Module resource", "", "envoy_log_type: json, envoy_log_format: {}", summary{fields: standard}},
 	} {

@@ -152,6 +152,7 @@ func (r *reader) logFields() (map[string]string, map[string]any) {
 		fields := maps.Clone(accessLogFields)
 		if r.s.defaults.logType == "json" { // The Module resource alone keeps Emissary's fields.
 			fields["reason"], fields["trace_id"] = "%CEL("+irname.RedactedDetails+")%", "%TRACE_ID%"
+			fields[irname.GRPCStatusField] = irname.GRPCStatusFormat
 		}
 		maps.Copy(fields, r.s.defaults.logFields)
 		return fields, nil

@@ -68,6 +68,7 @@ func levelFilter(level string, f *checks.Errors) *accesslogv3.AccessLogFilter {
 	either := &accesslogv3.OrFilter{Filters: []*accesslogv3.AccessLogFilter{
 		{FilterSpecifier: &accesslogv3.AccessLogFilter_StatusCodeFilter{StatusCodeFilter: status}},
 		{FilterSpecifier: &accesslogv3.AccessLogFilter_ResponseFlagFilter{ResponseFlagFilter: &accesslogv3.ResponseFlagFilter{}}}, // any flag
+		expressionFilter(celCallFailed, f),
 	}}
 	return &accesslogv3.AccessLogFilter{FilterSpecifier: &accesslogv3.AccessLogFilter_OrFilter{OrFilter: either}}
 }

@@ -51,6 +51,7 @@ func TestAttributionLogFieldsAreReserved(t *testing.T) {
 	if err := manager.AccessLog[0].GetTypedConfig().UnmarshalTo(file); err != nil {
 		t.Fatal(err)
 	}
+	delete(file.GetLogFormat().GetJsonFormat().Fields, irname.GRPCStatusField) // A user's field replaces it.
 	if got := wire.SortedKeys(file.GetLogFormat().GetJsonFormat().Fields); !slices.Equal(got, irname.AttributionLogFields) {
 		t.Errorf("irname.AttributionLogFields must be %q", got)
 	}

@@ -114,6 +114,7 @@ func attributeRequests(m *hcmv3.HttpConnectionManager, s *ir.HTTPSettings, rejec
 			break
 		}
 	}
+	addMissingFields(format, build.StringStruct(map[string]string{irname.GRPCStatusField: irname.GRPCStatusFormat}))
 	if s == nil || !slices.ContainsFunc(s.AccessLogs, isOff) {
 		log := jsonLog(path, format, f)
 		log.Filter = level

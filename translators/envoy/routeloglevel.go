@@ -16,7 +16,7 @@ const (
 	// celHasLogLevel is false for a request without a route, which is therefore logged.
 	celHasLogLevel = "'route_metadata' in xds && '" + logMetadata + "' in " + celMetadata
 	// celIsError has the meaning of the level Errors in levelFilter.
-	celIsError    = "response.flags != 0 || response.code >= 400"
+	celIsError    = "response.flags != 0 || response.code >= 400 || " + celCallFailed
 	celRouteLevel = "!(" + celHasLogLevel + ") || " + celMetadata + "['" + logMetadata + "'].level == 'Errors' && (" + celIsError + ")"
 )
 

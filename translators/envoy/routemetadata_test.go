@@ -117,13 +117,13 @@ func TestPolicyWithOnlyAWarningIsNotTheCauseOfAClosure(t *testing.T) {
 func TestAttributionKeepsTheUsersOtherLogFields(t *testing.T) {
 	t.Parallel()
 	var f checks.Errors
-	own := ir.AccessLog{Type: "file", Path: "/dev/null", JSON: map[string]string{"status": "mine", "team": "shop"}}
+	own := ir.AccessLog{Type: "file", Path: "/dev/null", JSON: map[string]string{"status": "mine", "team": "shop", "grpc_status": "mine"}}
 	m, file := &hcmv3.HttpConnectionManager{AccessLog: accessLogs([]ir.AccessLog{own}, nil, &f)}, &filev3.FileAccessLog{}
 	attributeRequests(m, nil, "", &f)
 	if err := m.AccessLog[0].GetTypedConfig().UnmarshalTo(file); err != nil {
 		t.Fatal(err)
 	}
-	if got := file.GetLogFormat().GetJsonFormat().AsMap(); got["status"] != "%RESPONSE_CODE%" || got["team"] != "shop" {
+	if got := file.GetLogFormat().GetJsonFormat().AsMap(); got["status"] != "%RESPONSE_CODE%" || got["team"] != "shop" || got["grpc_status"] != "mine" {
 		t.Errorf("got %v", got)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
+	"github.com/chancery-gateway/chancery/translators/internal/irname"
 )
 
 // These access loggers count requests by the metadata of attribution.go, so a client cannot add a series. All filter chains share
@@ -43,18 +44,20 @@ func routeStatistics(rejection string, f *checks.Errors) *accesslogv3.AccessLog 
 
 const statusClass = "response.code / 100"
 
+const (
+	// Without a status, Envoy reports UNKNOWN. That is right if the backend resets the stream, but not if the client ends it.
+	celCallEnded = irname.HasGRPCStatus + " || " + guards.CELDetails + ".startsWith('upstream_reset')"
+	celIsGRPC    = "'content-type' in response.headers && response.headers['content-type'].startsWith('application/grpc')"
+	// celCallFailed is true for a gRPC call that has failed with the HTTP status 200.
+	celCallFailed = celIsGRPC + " && response.code == 200 && response.grpc_status != 0 && (" + celCallEnded + ")"
+)
+
 // outcomeClass returns a CEL expression like statusClass, which also finds the failures without an error status. A request without
 // a response has the class 0. A failed gRPC call has the status 200, and the class grpc4 or grpc5 for a client's or server's error.
 func outcomeClass() string {
-	const (
-		// Without a status, Envoy reports UNKNOWN. That is right if the backend resets the stream, but not if the client ends it.
-		hasStatus = "'grpc-status' in response.trailers || 'grpc-status' in response.headers || " + guards.CELDetails + ".startsWith('upstream_reset')"
-		isGRPC    = "'content-type' in response.headers && response.headers['content-type'].startsWith('application/grpc')"
-		// These are UNKNOWN, DEADLINE_EXCEEDED, INTERNAL, UNAVAILABLE and DATA_LOSS. Envoy turns a rate limit's 429 into UNAVAILABLE too.
-		isServerError = "response.grpc_status in [2, 4, 13, 14, 15] && !" + guards.CELDetails + ".endsWith('rate_limited')"
-	)
-	callFailed := isGRPC + " && response.code == 200 && response.grpc_status != 0 && (" + hasStatus + ")"
-	return fmt.Sprintf("!has(response.code) ? 0 : %s ? (%s ? 'grpc5' : 'grpc4') : %s", callFailed, isServerError, statusClass)
+	// These are UNKNOWN, DEADLINE_EXCEEDED, INTERNAL, UNAVAILABLE and DATA_LOSS. Envoy turns a rate limit's 429 into UNAVAILABLE too.
+	const isServerError = "response.grpc_status in [2, 4, 13, 14, 15] && !" + guards.CELDetails + ".endsWith('rate_limited')"
+	return fmt.Sprintf("!has(response.code) ? 0 : %s ? (%s ? 'grpc5' : 'grpc4') : %s", celCallFailed, isServerError, statusClass)
 }
 
 // statistics returns a logger with a counter and a histogram. Both have the tenant and the tags. The counter also has the status

@@ -7,6 +7,16 @@ var AttributionLogFields = []string{
 	"tenant", "time", "trace_id", "upstream_failure", "user_agent",
 }
 
+// HasGRPCStatus is a CEL expression. Without it, response.grpc_status is a guess from the HTTP status, such as UNKNOWN for 200.
+const HasGRPCStatus = "'grpc-status' in response.trailers || 'grpc-status' in response.headers"
+
+// The field of the JSON logs for the gRPC status. It is not reserved, so a user's field with that name replaces it.
+// Envoy's %GRPC_STATUS% would log UNKNOWN for a successful gRPC-Web call, whose status is in the body.
+const (
+	GRPCStatusField  = "grpc_status"
+	GRPCStatusFormat = "%TYPED_CEL((" + HasGRPCStatus + ") ? response.grpc_status : null)%"
+)
+
 // RedactedDetails is a CEL expression for Envoy's response code details. It omits the query of a failed callback, with its
 // authorization code, which the oauth2 filter appends.
 const RedactedDetails = `response.code == 401 && response.code_details.contains(':') ? ` +

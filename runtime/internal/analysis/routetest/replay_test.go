@@ -63,3 +63,31 @@ func TestMarkdownFitsACommentAndStartsWithTheChanges(t *testing.T) {
 		t.Errorf("got %d bytes: %.300s", len(text), text)
 	}
 }
+
+func TestGRPCCallThatNamesItsGuardCountsAsRejected(t *testing.T) {
+	t.Parallel()
+	call := accesslog.Exchange{Method: "POST", Host: "a.test", Target: "/Orders/List", Status: 200, Guard: "apiKey"}
+	for name, c := range map[string]struct {
+		edit    func(*ir.Route)
+		changed int
+	}{
+		"same guard":     {func(r *ir.Route) { r.Features = []*ir.Feature{{APIKey: &ir.APIKey{}}} }, 0},
+		"no guard":       {func(*ir.Route) {}, 1},
+		"no route":       {func(r *ir.Route) { r.Match.Path = "/other" }, 0},
+		"fixed response": {func(r *ir.Route) { r.Forward, r.Direct = nil, &ir.DirectResponse{Status: 200} }, 1},
+		// Without the header, which the log lacks, the call would get 404.
+		"no guard, and a header match": {func(r *ir.Route) {
+			r.Match.Headers = []ir.ValueMatch{{Name: "x-version", Kind: ir.ValueExact, Value: "2"}}
+		}, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite()
+			c.edit(&s.route)
+			r := NewReplay(NewSide(s.result(), nil, nil), nil, false)
+			r.Add(accesslog.Line{Exchange: call})
+			if got := r.Report().Summary; got.Changed != c.changed || got.Same != 1-c.changed {
+				t.Errorf("got %+v", got)
+			}
+		})
+	}
+}

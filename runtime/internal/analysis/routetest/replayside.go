@@ -142,11 +142,15 @@ func (s *Side) explains(l *accesslog.Line, one *share) bool {
 		return s.isLoggedBackend(l, one) || one.outcome() == answered || one.status == l.Status
 	case one.backend != "":
 		// An assumed Service may be missing in the cluster, and the default backend of an Ingress may respond with 404.
-		mayBeMissing := l.Status >= http.StatusInternalServerError && s.service(one) == nil
+		isClosedCall := l.Guard == "closed" && mayBeGRPCError(l)
+		isServerError := l.Status >= http.StatusInternalServerError || isClosedCall
+		mayBeMissing := isServerError && s.service(one) == nil
 		isDefaultBackend := l.HasDefaultBackend && one.rule == "spec.defaultBackend"
 		return mayBeMissing || isDefaultBackend
 	case l.Guard != "" && one.rejectedBy != "":
 		return slices.Contains(strings.Split(l.Guard, ","), one.rejectedBy)
+	case l.Guard != "" && mayBeGRPCError(l): // Only a guard explains it, although a 404 or a fixed response can be logged as 200 too.
+		return false
 	case one.unknown == unknownStatus:
 		return l.Status >= http.StatusMultipleChoices && l.Status != http.StatusNotFound
 	case one.rejectedBy == "oidc": // The status depends on the request's headers, and for the callback on its code.
