@@ -58,7 +58,7 @@ type guideRepository struct {
 
 func (r *guideRepository) follow(guide *guidetest.Guide) {
 	shell := r.cluster.shell
-	const release = "https://github.com/kubernetes-sigs/gateway-api/releases/download/v1.6.1/standard-install.yaml"
+	const release = "https://github.com/kubernetes-sigs/gateway-api/releases/download/v1.7.1/standard-install.yaml"
 	crds := write(r.t, r.stream(r.readFiles(shell.Replacer.Replace(release))))
 	checkout, err := filepath.Abs("../..")
 	r.check(err)

@@ -91,7 +91,7 @@ func startGuideCluster(t *testing.T, guides []*guidetest.Guide) *guideCluster {
 	c.check(err)
 	c.shell.Replacer = strings.NewReplacer(
 		"runtime/deploy", packageDir,
-		"https://github.com/kubernetes-sigs/gateway-api/releases/download/v1.6.1/standard-install.yaml", strings.TrimSpace(string(gatewayAPI)),
+		"https://github.com/kubernetes-sigs/gateway-api/releases/download/v1.7.1/standard-install.yaml", strings.TrimSpace(string(gatewayAPI)),
 		"203.0.113.10", c.address,
 		`ratelimit.chancery:8081"`, fmt.Sprintf(`%s", timeout: 30s`, c.rateLimitAddress),
 		" --wait ", " ", // No pod becomes ready.

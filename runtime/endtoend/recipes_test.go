@@ -224,14 +224,20 @@ var recipeChecks = map[string]recipeCheck{
 		return fmt.Sprint(status("http://other.test"), status("http://shop.test"))
 	}},
 	"error-pages": {
-		without: "502 a, 503 , 504 a, 200 a, 503 upstream connect error",
-		with:    "502 page /502.html, 503 page /503.html, 504 a, 200 a, 503 page /503.html",
+		without: "502 a, 503 , 504 a, 200 a, 503 upstream connect error, 503 2000000, no body",
+		with:    "502 page /502.html, 503 page /503.html, 504 a, 200 a, 503 page /503.html, 503 2000000, no body",
 		observe: func(s *recipeSite) string {
 			var results []string
 			for _, path := range []string{"/error-pages?status=502&size=1", "/error-pages?status=503",
 				"/error-pages?status=504&size=1", "/error-pages?size=1", "/dead-backend"} {
 				r := s.get(path, "Cookie", "session=1")
 				results = append(results, fmt.Sprintf("%d %.22s", r.status, r.body))
+			}
+			large := s.get("/error-pages?status=503&size=2000000")
+			results = append(results, fmt.Sprint(large.status, len(large.body)))
+			head := s.exchange("HEAD /dead-backend HTTP/1.1\r\nHost: shop.test\r\nConnection: close\r\n\r\n", testenv.Timeout)
+			if strings.HasPrefix(head, "HTTP/1.1 503") && strings.HasSuffix(head, "\r\n\r\n") {
+				results = append(results, "no body")
 			}
 			return strings.Join(results, ", ")
 		}},
