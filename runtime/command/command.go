@@ -122,6 +122,9 @@ func execute(ctx context.Context, env *cli.Env, root *cobra.Command, isServer bo
 		root.SetOut(env.Out)
 		root.SetErr(env.Err)
 	}
+	if !isServer { // A server passes its streams to Envoy, and its log quotes the input.
+		env.EscapeControls()
+	}
 	return root.ExecuteContext(ctx)
 }
 

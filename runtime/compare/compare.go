@@ -13,6 +13,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/routetable"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/trace"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
@@ -349,7 +350,7 @@ func (r *Report) Write(w io.Writer) error {
 			if d.Chain != "" {
 				where += ", chain " + d.Chain
 			}
-			fmt.Fprintf(&b, "  ! %s: %s\n", where, d.Reason)
+			reportformat.Linef(&b, "  ! %s: %s", where, d.Reason)
 		}
 	} else if !r.Empty() {
 		b.WriteString("no connection would be drained\n")

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -28,7 +29,7 @@ func writeNames(b *strings.Builder, title string, changes []Change, most int) {
 			}
 		}
 		if len(names.all) > 0 {
-			fmt.Fprintf(b, "  %s %s\n", signs[kind], names.abbreviate(most))
+			reportformat.Linef(b, "  %s %s", signs[kind], names.abbreviate(most))
 		}
 	}
 }
@@ -132,12 +133,12 @@ func (c routeChange) comesWithHost(other routeTable) bool {
 func definesRoutes(o ir.Origin) bool { return o.Kind != "Listener" && o.Kind != "Gateway" }
 
 func writeUnownedRoute(b *strings.Builder, c Change) {
-	fmt.Fprintf(b, "  %s %s\n", signs[c.Change], c.Name)
+	reportformat.Linef(b, "  %s %s", signs[c.Change], c.Name)
 	if c.Before != "" {
-		fmt.Fprintf(b, "      was %s\n", c.Before)
+		reportformat.Linef(b, "      was %s", c.Before)
 	}
 	if c.After != "" {
-		fmt.Fprintf(b, "      is  %s\n", c.After)
+		reportformat.Linef(b, "      is  %s", c.After)
 	}
 }
 
@@ -148,10 +149,10 @@ func writeObjectRoutes(b *strings.Builder, object string, changes []routeChange)
 	from, to := parentsOf(changes, Removed), parentsOf(changes, Added)
 	edits := withoutMoved(changes)
 	if len(edits) < len(changes) && from != to {
-		fmt.Fprintf(b, "  %s moves from %s to %s\n", object, from, to)
+		reportformat.Linef(b, "  %s moves from %s to %s", object, from, to)
 		changes = edits
 	} else {
-		fmt.Fprintf(b, "  %s on %s\n", object, parentsOf(changes, Added, Removed, Changed))
+		reportformat.Linef(b, "  %s on %s", object, parentsOf(changes, Added, Removed, Changed))
 	}
 	for _, kind := range []string{Removed, Changed, Added} {
 		lines := describeMatches(changes, kind)
@@ -159,7 +160,7 @@ func writeObjectRoutes(b *strings.Builder, object string, changes []routeChange)
 			lines = append(lines[:maxAdded-1], fmt.Sprintf("%d more; --format json lists all", len(lines)-maxAdded+1))
 		}
 		for _, line := range lines {
-			fmt.Fprintf(b, "    %s %s\n", signs[kind], line)
+			reportformat.Linef(b, "    %s %s", signs[kind], line)
 		}
 	}
 }

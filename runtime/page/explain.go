@@ -72,7 +72,7 @@ func (v *view) answer() {
 		return
 	}
 	t, program := &result.Trace, s.Effective()
-	a.Text, a.Suspects = traceText(t), suspects(s.Snapshot, v.Findings, r)
+	a.Text, a.Suspects = t.Text(), suspects(s.Snapshot, v.Findings, r)
 	a.Verdict, a.Problems = result.Verdict, result.Problems
 	a.Good = a.Verdict.Succeeds() && len(a.Problems) == 0
 	var involved []ir.Origin
@@ -88,16 +88,6 @@ func (v *view) answer() {
 	}
 	slices.SortFunc(involved, ir.Origin.Compare)
 	a.Sources = sources(slices.Compact(involved))
-}
-
-func traceText(t *simulator.Trace) string {
-	text := t.Text()
-	for _, o := range t.Outcomes {
-		for _, f := range cmp.Or(o.Matched, &ir.Route{}).Features {
-			text = strings.ReplaceAll(text, f.String(), withoutHeaderValues(f).String())
-		}
-	}
-	return text
 }
 
 // mostSuspects bounds the findings beside an answer.

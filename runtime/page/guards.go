@@ -3,7 +3,6 @@ package page
 import (
 	"slices"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -38,7 +37,7 @@ func guardNames(g ir.Guards) (out []string) {
 	add(g.Auth != nil && g.Auth.FailureModeAllow, "AuthService (fails open)")
 	add(g.RateLimit != nil, "RateLimitService")
 	for _, f := range g.Features {
-		name := withoutHeaderValues(f).String()
+		name := f.String()
 		if f.Traits().FailOpen {
 			name += " (fails open)"
 		}
@@ -46,25 +45,4 @@ func guardNames(g ir.Guards) (out []string) {
 	}
 	add(g.Closed(), "rejects every request")
 	return out
-}
-
-// withoutHeaderValues returns a feature whose description lacks the values that an authorization compares with headers. They can
-// be tokens, and the page has no login.
-func withoutHeaderValues(f *ir.Feature) *ir.Feature {
-	if f.Authorization == nil {
-		return f
-	}
-	hide := func(rules []ir.AuthorizationRule) (hidden []ir.AuthorizationRule) {
-		for _, rule := range rules {
-			rule.Headers = slices.Clone(rule.Headers)
-			for i, h := range rule.Headers {
-				rule.Headers[i] = ir.IdentityCondition{Name: h.Name, Values: []string{plan.HiddenValue}}
-			}
-			hidden = append(hidden, rule)
-		}
-		return hidden
-	}
-	shown := *f
-	shown.Authorization = &ir.Authorization{Allow: hide(f.Authorization.Allow), Deny: hide(f.Authorization.Deny)}
-	return &shown
 }

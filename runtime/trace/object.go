@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
@@ -184,7 +185,7 @@ func (t *Object) Write(w io.Writer, colour bool) error {
 	}
 	b.WriteString("\n")
 	for _, p := range t.Problems {
-		b.WriteString("  problem: " + p + "\n")
+		reportformat.Linef(&b, "  problem: %s", p)
 	}
 	b.WriteString(plan.TextWithin(t.Object, t.Settings))
 	for i, n := range t.Nodes {
@@ -200,7 +201,7 @@ func (t *Object) Write(w io.Writer, colour bool) error {
 		}
 		b.WriteString("\n")
 		if n.Detail != "" {
-			b.WriteString("      " + n.Detail + "\n")
+			reportformat.Linef(&b, "      %s", n.Detail)
 		}
 		if len(n.With) > 0 {
 			b.WriteString("      with " + strings.Join(n.With, ", ") + "\n")
@@ -214,13 +215,13 @@ func (t *Object) Write(w io.Writer, colour bool) error {
 	}
 	last := ""
 	for _, w := range t.Written {
-		head := fmt.Sprintf("  module %s (%s, phase %s) %s %s %s: %s\n", w.Module, strings.TrimPrefix(w.Digest, "sha256:")[:12], w.Phase, past[w.Op], w.Kind, w.Name, w.Reason)
+		head := fmt.Sprintf("  module %s (%s, phase %s) %s %s %s: %s", w.Module, strings.TrimPrefix(w.Digest, "sha256:")[:12], w.Phase, past[w.Op], w.Kind, w.Name, w.Reason)
 		if head != last {
-			b.WriteString(head)
+			reportformat.Linef(&b, "%s", head)
 			last = head
 		}
 		if w.Path != "" {
-			b.WriteString("    " + w.Path + "\n")
+			reportformat.Linef(&b, "    %s", w.Path)
 		}
 	}
 	for _, d := range t.found {

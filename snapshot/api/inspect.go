@@ -174,6 +174,9 @@ var (
 		`\.(retry|healthCheck|outlierDetection|sessionPersistence|cors|externalAuth|remoteJwks|token)\.(\w+\.)?(timeout|interval|backoff|ttl|maxAge)$`)
 	// referenceField matches the references to other objects, which all have the field name.
 	referenceField = regexp.MustCompile(`(Ref|Refs\[\d+\]|\.tlsSecret|\.tlsContext)$`)
+	// privateField matches the fields with the values of headers, query parameters and auth contexts, which can be credentials.
+	privateField = regexp.MustCompile(`\.(headers|regex_headers|add_\w+_headers|\w+(Headers|HeaderModifier)\.(set|add)|` +
+		`queryParams|\w*query_parameters|contextExtensions|auth_context_extensions)\b`)
 )
 
 // reportMismatch reports a value of the wrong type.
@@ -181,7 +184,8 @@ func (i *inspector) reportMismatch(v jsontext.Value, path, expected string) json
 	i.mismatched = true
 	found, text := kindName(v.Kind()), string(v)
 	const maxLength = 60
-	shown := !i.secret && len(text) <= maxLength && strings.ContainsRune(`"0tf`, rune(v.Kind()))
+	isPrivate := i.secret || privateField.MatchString(path)
+	shown := !isPrivate && len(text) <= maxLength && strings.ContainsRune(`"0tf`, rune(v.Kind()))
 	if shown {
 		found += ": " + text
 	}
@@ -196,8 +200,11 @@ func (i *inspector) reportMismatch(v jsontext.Value, path, expected string) json
 		help = `write it as a list: start the entry with "- "`
 	case expected == "a list of strings" && v.Kind() == '"' && shown:
 		help = "write it as a list: [" + text + "]"
-	case expected == "a string" && (v.Kind() == '0' || v.Kind() == 't' || v.Kind() == 'f') && shown:
-		help = "put the value in quotes: " + strconv.Quote(text)
+	case expected == "a string" && strings.ContainsRune("0tf", rune(v.Kind())):
+		help = "put the value in quotes"
+		if shown {
+			help += ": " + strconv.Quote(text)
+		}
 	case expected == "an integer" && v.Kind() == '"':
 		if unquoted, ok := jsonobject.Text(v); ok {
 			if _, err := strconv.ParseInt(unquoted, 10, 64); err == nil {

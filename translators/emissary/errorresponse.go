@@ -58,9 +58,9 @@ func (l *translation) errorResponse(o api.ErrorResponseOverride) (ir.ErrorRespon
 	case rule.File != "" && !l.f.platform(author(l.o)):
 		return rule, errors.New("only platform namespaces may serve a file with text_format_source")
 	}
-	err := cmp.Or(httptext.CheckHeaderText(rule.ContentType), httptext.CheckFormat(rule.Text))
+	err := cmp.Or(httptext.CheckHeaderText(rule.ContentType), httptext.CheckPrivateFormat(rule.Text))
 	for _, key := range sortedKeys(rule.JSON) {
-		err = cmp.Or(err, httptext.CheckFormat(rule.JSON[key]))
+		err = cmp.Or(err, httptext.CheckPrivateFormat(rule.JSON[key]))
 	}
 	return rule, err
 }

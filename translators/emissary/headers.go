@@ -28,7 +28,7 @@ func (l *translation) addedHeaders(path string, headers map[string]api.AddedHead
 			l.fail(codeMappingHeader, at, err.Error(), "")
 		} else if err := httptext.CheckHeaderText(out[i].Value); err != nil {
 			l.fail(codeMappingHeader, at+".value", err.Error(), "")
-		} else if err := httptext.CheckFormat(out[i].Value); err != nil {
+		} else if err := httptext.CheckPrivateFormat(out[i].Value); err != nil {
 			l.fail(codeMappingHeader, at+".value", err.Error(), "")
 		}
 	}

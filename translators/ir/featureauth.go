@@ -243,8 +243,8 @@ type ExternalAuth struct {
 // String implements FeatureConfig.
 func (c *ExternalAuth) String() string {
 	text := "external auth by " + cmp.Or(c.Service.URL, c.Service.Cluster)
-	for _, key := range slices.Sorted(maps.Keys(c.Context)) {
-		text += ", context " + key + "=" + c.Context[key]
+	for _, key := range slices.Sorted(maps.Keys(c.Context)) { // A value can be a token.
+		text += ", context " + key + "=xxxxx"
 	}
 	add := func(isSet bool, setting string) {
 		if isSet {

@@ -89,7 +89,7 @@ func (r ruleReader) rejectsPattern(path, value string) bool {
 	if !r.denies || !readsAsPattern(value) {
 		return false
 	}
-	r.invalid(path, fmt.Sprintf("%q reads as a pattern, but rules have no patterns", value),
+	r.invalid(path, "the value reads as a pattern, but rules have no patterns",
 		`use suffixes or list the exact values, and write \* or \^ for the character itself`)
 	return true
 }

@@ -248,7 +248,7 @@ func (t *translation) literal(path, value string) string {
 // exactly, which allows less than the pattern would, and keeps a real scope such as "read:*" working.
 func (t *translation) unescape(path, value string) string {
 	if readsAsPattern(value) {
-		message := fmt.Sprintf("%q reads as a pattern, but is compared exactly", value)
+		const message = "the value reads as a pattern, but is compared exactly" // The value of a header can be a token.
 		t.dispensable(func() { t.omitted(path, message, `list the exact values, and write \* or \^ for the character itself`) })
 	}
 	return strings.NewReplacer(`\*`, "*", `\^`, "^").Replace(value)

@@ -31,7 +31,7 @@ func routeOutcome(p *ir.Program, h *ir.HTTPChain, route *ir.Route, matched strin
 	if x.brief {
 		described.Features = nil
 	}
-	steps, status, reason := filterSteps(p, h, &described)
+	steps, status, reason := filterSteps(p, h, &described, !x.hidesValues)
 	o.Filters = steps
 	if status != 0 {
 		o.Kind, o.Status, o.Reason = Intercepted, status, reason

@@ -20,8 +20,8 @@ type FilterStep struct {
 
 // filterSteps lists the filters that act on the route's requests, in order. r is nil if no route matched. status and
 // reason are set if a filter rejects all of these requests.
-func filterSteps(p *ir.Program, h *ir.HTTPChain, r *ir.Route) (steps []FilterStep, status uint32, reason string) {
-	steps, rest := featureSteps(r)
+func filterSteps(p *ir.Program, h *ir.HTTPChain, r *ir.Route, showsValues bool) (steps []FilterStep, status uint32, reason string) {
+	steps, rest := featureSteps(r, showsValues)
 	steps = append(steps, settingSteps(r)...)
 	steps = append(steps, clientSteps(h.Settings)...)
 	for _, f := range h.Filters {
@@ -76,7 +76,7 @@ func filterSteps(p *ir.Program, h *ir.HTTPChain, r *ir.Route) (steps []FilterSte
 }
 
 // featureSteps describes a route's features: the address rules, which precede the chain's filters, and the others.
-func featureSteps(r *ir.Route) (addresses, rest []FilterStep) {
+func featureSteps(r *ir.Route, showsValues bool) (addresses, rest []FilterStep) {
 	if r == nil {
 		return nil, nil
 	}
@@ -90,6 +90,11 @@ func featureSteps(r *ir.Route) (addresses, rest []FilterStep) {
 			continue
 		case ir.GuardAuthentication:
 			step.Does = "requires " + f.String()
+		}
+		if showsValues && f.ExternalAuth != nil {
+			for key, value := range f.ExternalAuth.Context {
+				step.Does = strings.Replace(step.Does, ", context "+key+"=xxxxx", ", context "+key+"="+value, 1)
+			}
 		}
 		rest = append(rest, step)
 	}

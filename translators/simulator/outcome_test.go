@@ -267,7 +267,7 @@ func TestSettingsAppearAsFilterSteps(t *testing.T) {
 		"features follow other filters":    {gzip, &ir.Route{Features: bodyLimit}, "compresses responses; applies request body limit of 5 bytes"},
 		"closed AuthService has a cluster": {ir.HTTPChain{Filters: []*ir.Filter{{Config: &ir.ExtAuthz{Cluster: "up", Closed: "why"}}}}, &ir.Route{}, "refuses"},
 	} {
-		steps, _, _ := filterSteps(&ir.Program{Clusters: []*ir.Cluster{{Name: "up"}}}, &c.chain, c.route)
+		steps, _, _ := filterSteps(&ir.Program{Clusters: []*ir.Cluster{{Name: "up"}}}, &c.chain, c.route, false)
 		var effects []string
 		for _, s := range steps {
 			effects = append(effects, s.Does)

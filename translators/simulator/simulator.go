@@ -41,7 +41,7 @@ func Simulate(p *ir.Program, r Request) Trace {
 	switch {
 	case chain.TCP != nil:
 		all := allDraws()
-		lists, _ := featureSteps(&ir.Route{Features: chain.TCP.Features})
+		lists, _ := featureSteps(&ir.Route{Features: chain.TCP.Features}, false)
 		t.Outcomes = []Outcome{{Share: 100, Kind: Proxied, Filters: lists, Clusters: clusterShares(p, chain.TCP.Clusters, &all, ""), Origins: chain.Origins}}
 		return *t
 	case chain.HTTP == nil:
@@ -219,7 +219,7 @@ func matchRoutes(p *ir.Program, h *ir.HTTPChain, vhost *ir.VirtualHost, x *norma
 		reason = "no route matches CONNECT requests"
 	}
 	o := Outcome{Share: remaining.percent(), Kind: NotFound, Status: 404, Reason: reason}
-	if steps, status, why := filterSteps(p, h, nil); status != 0 {
+	if steps, status, why := filterSteps(p, h, nil, false); status != 0 {
 		o.Kind, o.Status, o.Reason, o.Filters = Intercepted, status, why, steps
 	}
 	t.Outcomes = append(t.Outcomes, o)

@@ -5,6 +5,7 @@ import (
 	"math"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -48,7 +49,8 @@ type textWriter struct{ strings.Builder }
 
 func (w *textWriter) line(indent int, format string, args ...any) {
 	w.WriteString(strings.Repeat("  ", indent))
-	fmt.Fprintf(w, format, args...)
+	// A line break or an escape sequence in a route's match must not reach the terminal.
+	w.WriteString(strings.Join(strings.FieldsFunc(fmt.Sprintf(format, args...), unicode.IsControl), " "))
 	w.WriteByte('\n')
 }
 

@@ -1,6 +1,7 @@
 package httptext
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 )
@@ -20,6 +21,14 @@ func CheckFormat(text string) error {
 			return err
 		}
 		i += end
+	}
+	return nil
+}
+
+// CheckPrivateFormat is CheckFormat for a header value or a body. Its error does not quote the text, which can have a credential.
+func CheckPrivateFormat(text string) error {
+	if CheckFormat(text) != nil {
+		return errors.New("a percent sign does not start a valid Envoy command operator; write a literal percent sign as %%")
 	}
 	return nil
 }

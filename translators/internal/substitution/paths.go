@@ -76,7 +76,8 @@ func CheckQuery(replacement string) (message, help string) {
 	if !hasQuery {
 		return "", ""
 	}
-	message = fmt.Sprintf(`Envoy appends the client's query with a second "?", so a request with ?a=1 is forwarded as %s?a=1`, replacement)
+	// The replacement's query can have a token.
+	message = fmt.Sprintf(`Envoy appends the client's query with a second "?", so a request with ?a=1 is forwarded as %s?xxxxx?a=1`, path)
 	return message, fmt.Sprintf("rewrite to '%s', which keeps the client's query, and pass further values in the path or in a header", WithSlash(path))
 }
 

@@ -46,7 +46,7 @@ func setRewrite(r *Route, to *ir.RegexRewrite) {
 		return // only RE2 knows this syntax
 	}
 	probe := r.Match.Path + "../x"
-	forwarded := substitution.Apply(pattern, to.Substitution, probe)
+	forwarded, _, _ := strings.Cut(substitution.Apply(pattern, to.Substitution, probe), "?") // The query can have a token.
 	if strings.Index(forwarded, "/../") > 0 {
 		message := fmt.Sprintf("the rewrite of a RoutePolicy forwards %s as %s", probe, forwarded)
 		r.Diagnostics = append(r.Diagnostics, r.Source.About(snapshot.Warning, codeUnsafeRewrite, "", message, codeUnsafeRewrite.Cure))

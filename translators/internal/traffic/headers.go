@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -147,7 +148,11 @@ func checkHeaderValue(t policyfield.Checker, path string, h ir.HeaderValue) {
 			variable = "%REQ(" + strings.ToLower(header)
 		}
 		if variable != "%%" && !slices.Contains(requestVariables, variable) && !slices.Contains(tlsVariables, variable) {
-			t.Invalid(path, fmt.Sprintf("%.60q is not a supported variable", variable),
+			message := "the value has a percent sign that does not start a supported variable"
+			if httptext.CheckFormat(variable) == nil { // Any other text can be a part of a credential.
+				message = fmt.Sprintf("%.60q is not a supported variable", variable)
+			}
+			t.Invalid(path, message,
 				"write %% for a percent sign, or use one of "+strings.Join(slices.Concat(requestVariables, tlsVariables), ", "))
 			return
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/find"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gap"
+	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/files"
@@ -96,16 +97,25 @@ func (r Revision) contents() func(snapshot.Diagnostic) string {
 	}
 }
 
-// Changes returns the diagnostics that only head has, and the errors and warnings that it fixes.
-func Changes(base, head Revision) (added, resolved []snapshot.Diagnostic) {
-	// An edit of unchecked input counts as a change even if its diagnostic has the same text.
-	uncheckedInput := func(d snapshot.Diagnostic) string {
-		if gap.IsLeftOut(d) {
-			return cmp.Or(d.Digest, d.Document)
-		}
+// privateField matches the fields whose values an error does not quote, because they can be credentials.
+var privateField = regexp.MustCompile(`(?i)header|query|context`)
+
+// unquotedInput returns the input whose edit counts as a change, although its diagnostic keeps the same text.
+func (r Revision) unquotedInput(d snapshot.Diagnostic) string {
+	if gap.IsLeftOut(d) {
+		return cmp.Or(d.Digest, d.Document)
+	}
+	o := r.Snapshot.Get(d.Object.GroupKind(), d.Object.Namespace, d.Object.Name)
+	if o == nil || d.Severity != snapshot.Error || !privateField.MatchString(d.Path) {
 		return ""
 	}
-	old, now := base.identities(uncheckedInput), head.identities(uncheckedInput)
+	value, _ := plain.ValueAt(plain.Decode(o.Raw), d.Path).(string) // A list or an object has other fields too.
+	return value
+}
+
+// Changes returns the diagnostics that only head has, and the errors and warnings that it fixes.
+func Changes(base, head Revision) (added, resolved []snapshot.Diagnostic) {
+	old, now := base.identities(base.unquotedInput), head.identities(head.unquotedInput)
 	added = problem.Unmatched(head.Diagnostics, now, old)
 	// A new problem can reword or mask an old one: an unreadable route has no missing backend.
 	masked := map[problem.Subject]bool{}

@@ -74,13 +74,13 @@ The exit code is then 1 if access widens or may widen, 2 if the edit depends on 
 			if err != nil {
 				return err
 			}
-			gaps.HideMatchValues(added, resolved)
+			preview.HideURLCredentials(added, resolved)
 			end := session.Ending{Summary: gaps.Summary, Format: format, Gaps: session.EmptyInput(old, now)}
 			if widening {
 				changes := gaps.Diff(allowNewRoutes)
 				r := gaps.Access(changes, added, format != "json" && !failOnWarning) // with the flag, each line is a reason for the exit code
-				gaps.HideTokens(r.Changes)
-				gaps.HideTokens(r.NewRoutes)
+				preview.HideTokens(r.Changes)
+				preview.HideTokens(r.NewRoutes)
 				end.Gaps = append(end.Gaps, gaps.Touched...)
 				err = writeAccess(sess.Env, r, format, failOnWarning)
 				errs, changed := redact.Fields(sess.Err, [][]snapshot.Diagnostic{r.Diagnostics, resolved})

@@ -237,11 +237,11 @@ func writeTrace(sess *session.Session, t *requestTrace, answersFirst bool) error
 	colored := cli.WantsColor(sess.Out)
 	var text string
 	for _, note := range t.Unchecked {
-		text += reportformat.Yellow.Paint("not checked: ", colored) + note + "\n"
+		text += reportformat.Yellow.Paint("not checked: ", colored) + cli.Printable(note) + "\n"
 	}
-	answer := verdictColor(t).Paint("verdict: ", colored) + t.Verdict.String() + "\n"
+	answer := verdictColor(t).Paint("verdict: ", colored) + cli.Printable(t.Verdict.String()) + "\n"
 	for _, p := range t.Problems {
-		answer += reportformat.Red.Paint("problem: ", colored) + p + "\n"
+		answer += reportformat.Red.Paint("problem: ", colored) + cli.Printable(p) + "\n"
 	}
 	if answersFirst {
 		text = answer + text + t.Text()

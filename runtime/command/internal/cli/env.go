@@ -2,11 +2,15 @@
 package cli
 
 import (
+	"bytes"
 	"context"
+	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"sync"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/system/redact"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
@@ -53,6 +57,39 @@ type wrappingWriter struct{ to io.Writer }
 
 func (w wrappingWriter) Write(data []byte) (int, error) {
 	if _, err := io.WriteString(w.to, reportformat.Wrap(string(data))); err != nil {
+		return 0, err
+	}
+	return len(data), nil
+}
+
+// EscapeControls keeps the control characters of the input out of all further output, except for line breaks and tabs.
+func (env *Env) EscapeControls() {
+	env.Out = escapingWriter{env.Out, WantsColor(env.Out)}
+	env.Err = escapingWriter{env.Err, WantsColor(env.Err)}
+}
+
+// escapingWriter writes a control character as \u001b, which keeps the value of a string in JSON and YAML.
+type escapingWriter struct {
+	to       io.Writer
+	hasColor bool
+}
+
+// colorOrControl matches one of Chancery's own colors, or else a control character.
+var colorOrControl = regexp.MustCompile(`\x1b\[(0|1|32|1;3[1236])m|[^\P{Cc}\n\t]`)
+
+func (w escapingWriter) Write(data []byte) (int, error) {
+	isEscaped := func(r rune) bool { return unicode.IsControl(r) && r != '\n' && r != '\t' }
+	if !bytes.ContainsFunc(data, isEscaped) { // The regular expression would slow the output of compile.
+		return w.to.Write(data)
+	}
+	text := colorOrControl.ReplaceAllStringFunc(string(data), func(match string) string {
+		control, size := utf8.DecodeRuneInString(match)
+		if w.hasColor && len(match) > size {
+			return match
+		}
+		return fmt.Sprintf(`\u%04x%s`, control, match[size:])
+	})
+	if _, err := io.WriteString(w.to, text); err != nil {
 		return 0, err
 	}
 	return len(data), nil

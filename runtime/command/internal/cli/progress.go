@@ -109,13 +109,16 @@ func (w progressWriter) Write(data []byte) (int, error) {
 	return w.to.Write(data)
 }
 
-// unwrapped returns the writer below the redaction, the line breaks and the progress line.
+// unwrapped returns the writer below the redaction, the line breaks, the escapes and the progress line.
 func unwrapped(w io.Writer) io.Writer {
 	if redacting, ok := w.(*redact.Writer); ok {
 		w = redacting.To
 	}
 	if wrapping, ok := w.(wrappingWriter); ok {
 		w = wrapping.to
+	}
+	if escaping, ok := w.(escapingWriter); ok {
+		w = escaping.to
 	}
 	if wrapped, ok := w.(progressWriter); ok {
 		w = wrapped.to

@@ -11,6 +11,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
@@ -113,7 +114,7 @@ func (e *Object) Write(w io.Writer) error {
 	if e.Tenant != "" {
 		tenant = ", tenant " + e.Tenant
 	}
-	fmt.Fprintf(&b, "%s: %s%s\n", e.Object, e.Verdict, tenant)
+	reportformat.Linef(&b, "%s: %s%s", e.Object, e.Verdict, tenant)
 	for _, p := range e.Asked {
 		title := p.ID
 		if p.Broken {
@@ -122,23 +123,23 @@ func (e *Object) Write(w io.Writer) error {
 		if p.Revision != "" { // A source that does not load has none.
 			title += ", revision " + p.Revision
 		}
-		fmt.Fprintf(&b, "  evaluated %s\n", title)
+		reportformat.Linef(&b, "  evaluated %s", title)
 		e.writeEvaluations(&b, p.ID)
 		for _, f := range e.Findings {
 			if f.Policy != nil && f.Policy.ID == p.ID {
-				fmt.Fprintf(&b, "    %s: %s\n", strings.TrimSpace(fmt.Sprint(f.Severity, " ", f.Policy.Rule)), f.Message)
+				reportformat.Linef(&b, "    %s: %s", strings.TrimSpace(fmt.Sprint(f.Severity, " ", f.Policy.Rule)), f.Message)
 			}
 		}
 	}
 	for _, p := range e.Skipped {
-		fmt.Fprintf(&b, "  skipped %s: %s\n", p.ID, p.Reason)
+		reportformat.Linef(&b, "  skipped %s: %s", p.ID, p.Reason)
 	}
 	for _, c := range e.Changes {
-		fmt.Fprintf(&b, "  %s: %s -> %s by %s at %s\n", c.Path, absent(c.Old), absent(c.New), c.Policy, c.Rule)
+		reportformat.Linef(&b, "  %s: %s -> %s by %s at %s", c.Path, absent(c.Old), absent(c.New), c.Policy, c.Rule)
 	}
 	for _, f := range e.Findings {
 		if f.Policy == nil || !slices.ContainsFunc(e.Asked, func(p evaluatedPolicy) bool { return p.ID == f.Policy.ID }) {
-			fmt.Fprintf(&b, "  %s: %s\n", f.Severity, f.Message)
+			reportformat.Linef(&b, "  %s: %s", f.Severity, f.Message)
 		}
 	}
 	for _, m := range e.Merges {
@@ -163,22 +164,22 @@ func writeMerge(b *strings.Builder, m *policies.Merged) {
 	}
 	fmt.Fprintf(b, "  claim to %s %s\n    ", m.Kind, m.Claim)
 	if m.Winner.Name == "" {
-		fmt.Fprintf(b, "no winner, decided by %s\n", by)
+		reportformat.Linef(b, "no winner, decided by %s", by)
 	} else {
-		fmt.Fprintf(b, "won by %s, decided by %s\n", m.Winner, by)
+		reportformat.Linef(b, "won by %s, decided by %s", m.Winner, by)
 	}
 	if m.Reason != "" {
-		fmt.Fprintf(b, "    reason: %s\n", m.Reason)
+		reportformat.Linef(b, "    reason: %s", m.Reason)
 	}
 	for _, l := range m.Losers {
-		fmt.Fprintf(b, "    lost: %s\n", l)
+		reportformat.Linef(b, "    lost: %s", l)
 	}
 	for _, f := range m.Fields {
 		from := f.Winner
 		if from == "" {
 			from = "several"
 		}
-		fmt.Fprintf(b, "    %s from %s (%s of %s)\n", f.Path, from, f.Strategy, strings.Join(f.Contributors, ", "))
+		reportformat.Linef(b, "    %s from %s (%s of %s)", f.Path, from, f.Strategy, strings.Join(f.Contributors, ", "))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -31,11 +32,11 @@ func (e *Object) writeEvaluations(b *strings.Builder, policy string) {
 	for _, one := range own {
 		indent := "    "
 		if len(own) > 1 && len(one.Prints)+len(one.Stops) > 0 {
-			fmt.Fprintf(b, "%sfor %s\n", indent, describeInput(one.Input))
+			reportformat.Linef(b, "%sfor %s", indent, describeInput(one.Input))
 			indent += "  "
 		}
 		for _, line := range one.Prints {
-			fmt.Fprintf(b, "%sprint %s\n", indent, line)
+			reportformat.Linef(b, "%sprint %s", indent, line)
 		}
 		writeStops(b, indent, one.Stops)
 	}
@@ -68,9 +69,9 @@ func writeStops(b *strings.Builder, indent string, stops []engine.Stop) {
 		if s.Holds {
 			verb = "holds"
 		}
-		fmt.Fprintf(b, "%s%s %s at %s: %s\n", indent, s.Rule, verb, s.At, s.Expression)
+		reportformat.Linef(b, "%s%s %s at %s: %s", indent, s.Rule, verb, s.At, s.Expression)
 		for _, value := range s.Values {
-			fmt.Fprintf(b, "%s  %s\n", indent, value)
+			reportformat.Linef(b, "%s  %s", indent, value)
 		}
 		writeStops(b, indent+"  ", s.Causes)
 	}

@@ -188,7 +188,7 @@ func writeOperations(env *cli.Env, all []translators.Written) {
 		}
 		head := fmt.Sprintf("  %s %s %s: %s", w.Op, w.Kind, at, w.Reason)
 		if head != last {
-			fmt.Fprintln(env.Out, head)
+			reportformat.Linef(env.Out, "%s", head)
 			last = head
 		}
 		from := make([]string, len(w.Objects))
@@ -200,8 +200,8 @@ func writeOperations(env *cli.Env, all []translators.Written) {
 			if len(from) > 0 { // A route configuration has no source objects.
 				line += "  from " + strings.Join(from[:min(len(from), 3)], ", ")
 			}
-			fmt.Fprintf(env.Out, "    %s\n", line)
-			fmt.Fprintf(env.Out, "      %s -> %s\n", valueText(w.Old), valueText(w.New))
+			reportformat.Linef(env.Out, "    %s", line)
+			reportformat.Linef(env.Out, "      %s -> %s", valueText(w.Old), valueText(w.New))
 		}
 	}
 }

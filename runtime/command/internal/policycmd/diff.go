@@ -2,7 +2,6 @@ package policycmd
 
 import (
 	"cmp"
-	"fmt"
 	"io"
 	"maps"
 	"slices"
@@ -172,13 +171,13 @@ func (d *policyDiff) write(w io.Writer) error {
 		if c.Tenant != "" {
 			tenant = " (tenant " + c.Tenant + ")"
 		}
-		fmt.Fprintf(&b, "%s%s: %s -> %s\n", c.Object, tenant, c.Old, c.New)
+		reportformat.Linef(&b, "%s%s: %s -> %s", c.Object, tenant, c.Old, c.New)
 		for _, y := range c.Why {
-			fmt.Fprintf(&b, "    %s\n", y)
+			reportformat.Linef(&b, "    %s", y)
 		}
 	}
 	if len(d.Verdicts) == 0 && d.Summary.RoutesSkipped > 0 {
-		fmt.Fprintf(&b, "no policy decision changes; %s not checked\n", report.Count(d.Summary.RoutesSkipped, "route"))
+		reportformat.Linef(&b, "no policy decision changes; %s not checked", report.Count(d.Summary.RoutesSkipped, "route"))
 	} else if len(d.Verdicts) == 0 && !d.Summary.Complete {
 		b.WriteString("no policy decision changes in the part of the input that could be checked\n")
 	} else if len(d.Verdicts) == 0 {
@@ -193,13 +192,13 @@ func (d *policyDiff) write(w io.Writer) error {
 		if d.Tenants[t] == 1 {
 			s = ""
 		}
-		fmt.Fprintf(&b, "newly denied: %d object%s %s\n", d.Tenants[t], s, name)
+		reportformat.Linef(&b, "newly denied: %d object%s %s", d.Tenants[t], s, name)
 	}
 	if len(d.Removed) > 0 {
 		b.WriteString("requests of removed routes\n")
 	}
 	for _, r := range d.Removed {
-		fmt.Fprintf(&b, "  %s\n", r)
+		reportformat.Linef(&b, "  %s", r)
 	}
 	_, err := io.WriteString(w, b.String())
 	return err

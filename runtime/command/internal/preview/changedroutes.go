@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/compare"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/hostnames"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
 	"github.com/chancery-gateway/chancery/runtime/trace"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
@@ -136,8 +137,7 @@ func lostMatches(before, after map[*ir.Route]bool) (lost []string) {
 	candidates := slices.Collect(maps.Values(remaining))
 	for text, match := range matchesOf(before) {
 		if remaining[text] == nil && !slices.ContainsFunc(candidates, func(other *ir.Match) bool { return access.Contains(other, match) }) {
-			match.Headers, match.Query = withoutValues(match.Headers), withoutValues(match.Query)
-			lost = append(lost, trace.Match(match))
+			lost = append(lost, trace.Match(new(matchtext.ReplaceValues(*match, matchtext.Mask))))
 		}
 	}
 	slices.Sort(lost)

@@ -221,9 +221,9 @@ func (r *reviewer) compare(old, now *preview.Result) error {
 		r.dropGapsOfErrors()
 	}
 	r.dropRepetitions(c, now.Input.Unrendered)
-	c.HideTokens(r.report.Access.Changes)
-	c.HideTokens(r.report.Access.NewRoutes)
-	c.HideMatchValues(r.report.Errors, r.report.Warnings)
+	preview.HideTokens(r.report.Access.Changes)
+	preview.HideTokens(r.report.Access.NewRoutes)
+	preview.HideURLCredentials(r.report.Errors, r.report.Warnings)
 	return nil
 }
 

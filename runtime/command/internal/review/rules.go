@@ -118,8 +118,8 @@ func (r *reviewer) checkChangedRules(ctx context.Context, old, now *preview.Resu
 		return err
 	}
 	widenings, added := c.Diff(true).Changes, r.newDiagnostics(old, changed)
-	c.HideTokens(widenings)
-	c.HideMatchValues(added)
+	preview.HideTokens(widenings)
+	preview.HideURLCredentials(added)
 	r.addWidenings(widenings)
 	r.addRuleErrors(c, added)
 	r.report.Settings = c.ChangedSettings() // After the merge, the changed rules set the mutations and ceilings.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -47,14 +48,14 @@ func admitsMore(was *ir.Authorization, now []*ir.Feature) string {
 	}
 	for _, rule := range was.Deny {
 		if !isCovered(rule, denied) {
-			return "authorization no longer denies " + rule.String()
+			return "authorization no longer denies " + describeRule(rule)
 		}
 	}
 	if len(was.Allow) == 0 {
 		return ""
 	}
 	// A request must pass each guard, so one guard that allows no more than was is enough.
-	detail := "authorization no longer requires " + joined(was.Allow, ir.AuthorizationRule.String)
+	detail := "authorization no longer requires " + joined(was.Allow, describeRule)
 	isNew := func(rule ir.AuthorizationRule) bool { return !isCovered(rule, slices.Concat(was.Allow, denied)) }
 	for _, f := range now {
 		if len(f.Authorization.Allow) == 0 {
@@ -64,9 +65,18 @@ func admitsMore(was *ir.Authorization, now []*ir.Feature) string {
 		if i < 0 {
 			return ""
 		}
-		detail = "authorization now allows " + f.Authorization.Allow[i].String()
+		detail = "authorization now allows " + describeRule(f.Authorization.Allow[i])
 	}
 	return detail
+}
+
+// describeRule omits the values of headers, which can be tokens.
+func describeRule(rule ir.AuthorizationRule) string {
+	rule.Headers = slices.Clone(rule.Headers)
+	for i, h := range rule.Headers {
+		rule.Headers[i] = ir.IdentityCondition{Name: h.Name, Values: []string{matchtext.Mask}}
+	}
+	return rule.String()
 }
 
 // isCovered reports whether every request that matches the rule is known to match one of the others. They can share the values

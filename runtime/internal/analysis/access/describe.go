@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -155,12 +157,15 @@ func (c *Change) setPath(w *Widening, p *backendPath) {
 		c.Request = new(w.site.conn.example(p.request))
 	}
 	c.BackendPath = p.path
+	if path, _, hasQuery := strings.Cut(p.path, "?"); hasQuery { // The query of a rewrite can have a token.
+		c.BackendPath = path + "?" + matchtext.Mask
+	}
 	c.Certain = c.Certain && p.certain
 	c.Request.Client = exampleClient(p.lacking)
 	if p.path == "" {
 		c.Message += "; the backend may receive a path that "
 	} else {
-		c.Message += "; the backend receives " + p.path + ", which "
+		c.Message += "; the backend receives " + c.BackendPath + ", which "
 	}
 	if p.guardedBy == nil {
 		c.Message += "these clients could not reach on this host before"

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 )
 
 // countsBecause introduces Change.CountsBecause.
@@ -176,15 +178,16 @@ func (g routeChanges) text(causes []string) string {
 	var b strings.Builder
 	line := func(heading, text string) {
 		if text != "" {
-			fmt.Fprintf(&b, "    %s %s\n", heading, text)
+			reportformat.Linef(&b, "    %s %s", heading, text)
 		}
 	}
-	fmt.Fprintf(&b, "%s: %s\n    %s\n", g.heading, g.example(), g.Message)
+	reportformat.Linef(&b, "%s: %s", g.heading, g.example())
+	reportformat.Linef(&b, "    %s", g.Message)
 	for _, other := range g.otherExamples() {
 		line("also", other)
 	}
 	for _, cause := range causes {
-		fmt.Fprintf(&b, "    %s\n", cause)
+		reportformat.Linef(&b, "    %s", cause)
 	}
 	line("served by", g.servedBy())
 	line("remaining guards:", g.remainingGuards())
@@ -199,7 +202,7 @@ func (r Report) Text() string {
 		b.WriteString(c.text(c.causeLines()))
 	}
 	for _, gap := range r.gaps() {
-		fmt.Fprintf(&b, "not compared: %s\n", gap)
+		reportformat.Linef(&b, "not compared: %s", gap)
 	}
 	return r.summary() + "\n" + b.String()
 }
@@ -208,14 +211,14 @@ func (r Report) Text() string {
 const maxMarkdown = 60_000
 
 var (
-	escapeText = strings.NewReplacer("|", `\|`, "<", "&lt;", "*", `\*`, "_", `\_`, "[", `\[`, "`", "\\`", "\n", " ")
-	escapeCode = strings.NewReplacer("|", `\|`, "`", "%60", "\n", " ")
+	escapeText = strings.NewReplacer("|", `\|`, "<", "&lt;", "*", `\*`, "_", `\_`, "[", `\[`, "`", "\\`", "\n", " ", "\t", " ")
+	escapeCode = strings.NewReplacer("|", `\|`, "`", "%60", "\n", " ", "\t", " ")
 )
 
 // Markdown renders the report for a pull request comment.
 func (r Report) Markdown() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "**%s**\n", r.summary())
+	reportformat.Linef(&b, "**%s**", r.summary())
 	for _, gap := range r.gaps() {
 		fmt.Fprintf(&b, "\nNot compared: %.1000s\n", escapeText.Replace(gap))
 	}

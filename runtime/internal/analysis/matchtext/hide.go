@@ -9,23 +9,29 @@ import (
 // HiddenValue replaces a value that can be a credential.
 const HiddenValue = "(hidden)"
 
+// Mask replaces such a value in diagnostics and access changes, as in snapshot.RedactURLs.
+const Mask = "xxxxx"
+
 // IsPublicHeader reports whether the value of a request header is never a credential.
 func IsPublicHeader(name string) bool {
 	return name == ":method" || name == ir.HostHeader || name == "x-forwarded-proto"
 }
 
 // HideValues returns a match without the values of its headers and query parameters, which can be credentials.
-func HideValues(m ir.Match) ir.Match {
-	m.Headers = withoutValues(m.Headers, IsPublicHeader)
-	m.Query = withoutValues(m.Query, func(string) bool { return false })
+func HideValues(m ir.Match) ir.Match { return ReplaceValues(m, HiddenValue) }
+
+// ReplaceValues is HideValues with another mark.
+func ReplaceValues(m ir.Match, mark string) ir.Match {
+	m.Headers = withoutValues(m.Headers, mark, IsPublicHeader)
+	m.Query = withoutValues(m.Query, mark, func(string) bool { return false })
 	return m
 }
 
-func withoutValues(conditions []ir.ValueMatch, isPublic func(name string) bool) []ir.ValueMatch {
+func withoutValues(conditions []ir.ValueMatch, mark string, isPublic func(name string) bool) []ir.ValueMatch {
 	conditions = slices.Clone(conditions)
 	for i, condition := range conditions {
 		if condition.Kind != ir.ValuePresent && !isPublic(condition.Name) {
-			conditions[i].Value = HiddenValue
+			conditions[i].Value = mark
 		}
 	}
 	return conditions

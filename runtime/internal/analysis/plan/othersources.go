@@ -10,6 +10,7 @@ import (
 
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -31,7 +32,7 @@ func (d *Describer) backendTLSSource(o origin) (source Source, exists bool) {
 	const path = "spec.tls.backend.clientCertificateRef"
 	var gateways []snapshot.Ref
 	for gateway := range d.result.Snapshot.List(api.KindGateway) {
-		ref, _ := valueAt(d.document(gateway.Ref), path).(map[string]any)
+		ref, _ := plain.ValueAt(d.document(gateway.Ref), path).(map[string]any)
 		if fmt.Sprint(cmp.Or(ref["namespace"], any(gateway.Namespace)), "/", ref["name"]) == o.cluster.TLS.Certificate {
 			gateways = append(gateways, gateway.Ref)
 		}
@@ -49,7 +50,7 @@ func (d *Describer) defaultLabelSource(s Setting) (source Source, exists bool) {
 	module, domain := d.rateLimitDomain()
 	path, exists := find(d.document(module), "spec.config.default_labels."+domain+".defaults"+cmp.Or(index, "[0]"))
 	if _, hasPolicy := d.rateLimitSource(s.origin.route, s.Value); hasPolicy { // Its descriptors have no default labels.
-		exists = exists && mentions(valueAt(d.document(module), path), s.Value)
+		exists = exists && mentions(plain.ValueAt(d.document(module), path), s.Value)
 	}
 	return Source{Object: module, Field: path}, exists
 }

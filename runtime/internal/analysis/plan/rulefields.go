@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -37,7 +38,7 @@ func matchField(document any, rule string, m *ir.Match, field string) string {
 	all := elementsAt(document, rule+"matches")
 	var candidates []string
 	for _, match := range all {
-		written, _ := valueAt(document, match+".path.value").(string)
+		written, _ := plain.ValueAt(document, match+".path.value").(string)
 		if len(all) == 1 || strings.TrimRight(written, "/") == strings.TrimRight(m.Path, "/") {
 			candidates = append(candidates, match)
 		}
@@ -57,7 +58,7 @@ func filterField(document any, rule, key, field string) (path string, exists boo
 	}
 	for _, filter := range filters {
 		at := filter + "." + key
-		if value := valueAt(document, at); value == nil || lacksHeader(value, field) {
+		if value := plain.ValueAt(document, at); value == nil || lacksHeader(value, field) {
 			continue
 		}
 		path = cmp.Or(path, at)
@@ -79,7 +80,7 @@ func lacksHeader(filter any, field string) bool {
 
 // usesBackendRequest reports whether a rule's backendRequest is the request timeout, as it is for a route without retries.
 func usesBackendRequest(document any, rule string, r *ir.Route) bool {
-	written, _ := valueAt(document, rule+"timeouts.backendRequest").(string)
+	written, _ := plain.ValueAt(document, rule+"timeouts.backendRequest").(string)
 	timeout, err := time.ParseDuration(written)
 	return err == nil && r.Forward != nil && r.Forward.Retry == nil && r.Forward.TimeoutMillis == timeout.Milliseconds()
 }
@@ -91,22 +92,9 @@ func mentions(value any, text string) bool {
 
 // elementsAt returns the paths of a list's elements.
 func elementsAt(document any, path string) (paths []string) {
-	list, _ := valueAt(document, path).([]any)
+	list, _ := plain.ValueAt(document, path).([]any)
 	for i := range list {
 		paths = append(paths, fmt.Sprintf("%s[%d]", path, i))
 	}
 	return paths
-}
-
-// valueAt returns the value at a path that has an index for each list, or nil.
-func valueAt(value any, path string) any {
-	for key := range strings.FieldsFuncSeq(path, func(r rune) bool { return strings.ContainsRune(".[]", r) }) {
-		list, _ := value.([]any)
-		object, _ := value.(map[string]any)
-		value = object[key]
-		if i, err := strconv.Atoi(key); err == nil && i < len(list) {
-			value = list[i]
-		}
-	}
-	return value
 }

@@ -47,8 +47,10 @@ func (r *Report) Write(w io.Writer, format string) error {
 	var b strings.Builder
 	for _, t := range r.Tests {
 		if t.Result != passed {
-			fmt.Fprintf(&b, "%s: %s: %s\n", t.Position, strings.ToUpper(t.Result), t.title())
-			b.WriteString("  " + strings.Join(t.details(), "\n  ") + "\n")
+			reportformat.Linef(&b, "%s: %s: %s", t.Position, strings.ToUpper(t.Result), t.title())
+			for _, line := range t.details() {
+				reportformat.Linef(&b, "  %s", line)
+			}
 		}
 	}
 	_, err := io.WriteString(w, reportformat.WithoutCommands(b.String()+r.Coverage.unreachedText())+r.Headline()+"\n")

@@ -52,12 +52,13 @@ func unreachableHelp(o *snapshot.Object, u *usage, c cause, r *ir.Route) string 
 	return narrow + ", or remove only this match: " + describeMatch(r.Match, u.hostnames, c.domain)
 }
 
-// describeMatch returns a match with its host as the user wrote it. domain is that of its virtual host.
+// describeMatch returns a match with its host as the user wrote it, and without header and query values. domain is that of its virtual host.
 func describeMatch(m ir.Match, hostnames []string, domain string) string {
 	for _, h := range m.RequiredHosts() {
 		domain = h.Name
 	}
-	m.Headers = slices.DeleteFunc(slices.Clone(m.Headers), func(c ir.ValueMatch) bool { return c.Name == ir.HostHeader })
+	m = matchtext.ReplaceValues(m, matchtext.Mask)
+	m.Headers = slices.DeleteFunc(m.Headers, func(c ir.ValueMatch) bool { return c.Name == ir.HostHeader })
 	if m.PathKind == ir.PathSegments {
 		m.PathKind = ir.PathPrefix // its name in Ingress and Gateway API
 	}

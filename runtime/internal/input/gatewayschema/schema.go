@@ -93,12 +93,18 @@ func WithDefaults(o *snapshot.Object) []byte {
 // quotedPath matches the errors of oneOf and anyOf, which name their field only in the message.
 var quotedPath = regexp.MustCompile(`^"(spec[^"]*)" (.*)`)
 
+// privateValue matches the values of headers and query parameters, which can be credentials.
+var privateValue = regexp.MustCompile(`\.(headers|queryParams|set|add)\[\d+\]\.value$`)
+
 func describe(e *field.Error) (path, message string) {
 	if m := quotedPath.FindStringSubmatch(e.Detail); m != nil {
 		return m[1], m[2]
 	}
 	if e.Field != "<nil>" {
 		path = e.Field
+	}
+	if privateValue.MatchString(path) {
+		e.BadValue = field.OmitValueType{}
 	}
 	e.Detail = strings.TrimPrefix(e.Detail, path+" in body ")
 	message = e.ErrorBody()

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -122,6 +123,19 @@ func Walk(value any, path string, visit func(path, key string, value any) bool) 
 			}
 		}
 	}
+}
+
+// ValueAt returns the value at a path that has an index for each list, or nil.
+func ValueAt(value any, path string) any {
+	for key := range strings.FieldsFuncSeq(path, func(r rune) bool { return strings.ContainsRune(".[]", r) }) {
+		list, _ := value.([]any)
+		object, _ := value.(map[string]any)
+		value = object[key]
+		if i, err := strconv.Atoi(key); err == nil && 0 <= i && i < len(list) {
+			value = list[i]
+		}
+	}
+	return value
 }
 
 // IsWithin reports whether a dotted path is a field or lies below it.

@@ -3,6 +3,7 @@ package reportformat
 import (
 	"cmp"
 	"encoding/csv"
+	"fmt"
 	"io"
 	"regexp"
 	"slices"
@@ -14,6 +15,12 @@ import (
 // SingleLine replaces the control characters that a tenant can put into a message.
 func SingleLine(text string) string {
 	return strings.TrimSpace(strings.Join(strings.FieldsFunc(text, unicode.IsControl), " "))
+}
+
+// Linef writes one line of a report. Control characters become spaces, so that the text of an object cannot add a line.
+func Linef(w io.Writer, format string, args ...any) {
+	line := fmt.Sprintf(format, args...)
+	fmt.Fprintln(w, strings.Repeat(" ", indentOf(line))+SingleLine(line))
 }
 
 // converted matches the cells that a spreadsheet would read as a formula, number, date or boolean.

@@ -91,7 +91,7 @@ func Format(path, value string, f *Errors) {
 		}
 		n := commandLength(rest[i:])
 		if n == 0 {
-			f.Add(CodeFormat, path, "%q has no valid command at position %d", value, len(value)-len(rest)+i)
+			f.Add(CodeFormat, path, "the value has no valid command at position %d", len(value)-len(rest)+i)
 			return
 		}
 		rest = rest[i+n:]

@@ -88,12 +88,12 @@ func TestFormatRejectsUnclosedCommands(t *testing.T) {
 		"%DOWNSTREAM_PEER_FINGERPRINT_256%":   "",
 		"%REQ(a):10%":                         "",
 		"%CEL(size(request.path) > size(a))%": "",
-		"a%PROTOCOL":                          `"a%PROTOCOL" has no valid command at position 1`,
-		"%REQ(a):10":                          `"%REQ(a):10" has no valid command at position 0`,
-		"%REQ(a)":                             `"%REQ(a)" has no valid command at position 0`,
-		"%REQ(a%":                             `"%REQ(a%" has no valid command at position 0`,
-		"%(a)%":                               `"%(a)%" has no valid command at position 0`,
-		"%A b":                                `"%A b" has no valid command at position 0`,
+		"a%PROTOCOL":                          `the value has no valid command at position 1`,
+		"%REQ(a):10":                          `the value has no valid command at position 0`,
+		"%REQ(a)":                             `the value has no valid command at position 0`,
+		"%REQ(a%":                             `the value has no valid command at position 0`,
+		"%(a)%":                               `the value has no valid command at position 0`,
+		"%A b":                                `the value has no valid command at position 0`,
 	})
 }
 
