@@ -36,7 +36,7 @@ func TestDiffComparesAuthorizationRules(t *testing.T) {
 		{allow(admins), tokensWithMail, "is no longer required"},
 		{rules("allow: [" + admins + "], deny: [" + anna + "]"), deny(anna), "no longer requires claim groups=admins"},
 		{allow(adminsInOffice), allow(admins), "now allows claim groups=admins"},
-		{allow(anna), allow(staff), "now allows header x-email=*@example.com"},
+		{allow(anna), allow(staff), "now allows header x-email=xxxxx"},
 		{deny(admins), deny(adminsInOffice), "no longer denies claim groups=admins"},
 		{allow(staff), strings.Replace(allow(staff), "claim: email", "claim: nickname", 1), "reads the identity from changed guards"},
 		{tokensWithMail, allow(admins), ""},

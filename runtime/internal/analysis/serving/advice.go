@@ -52,7 +52,7 @@ func unreachableHelp(o *snapshot.Object, u *usage, c cause, r *ir.Route) string 
 	return narrow + ", or remove only this match: " + describeMatch(r.Match, u.hostnames, c.domain)
 }
 
-// describeMatch returns a match with its host as the user wrote it, and without header and query values. domain is that of its virtual host.
+// describeMatch returns a match with its host as the user wrote it, but without values. domain is that of its virtual host.
 func describeMatch(m ir.Match, hostnames []string, domain string) string {
 	for _, h := range m.RequiredHosts() {
 		domain = h.Name
