@@ -90,7 +90,7 @@ func (p *clusterReplacer) Closed(r *ir.Resource, _ map[string]string, _ string) 
 
 func rewriteClusters(c *Compiler, x Extension, clusters ...*ir.Resource) *envoy.Output {
 	out := &envoy.Output{Resources: ir.ResourceSet{ir.TypeCluster: clusters}}
-	c.rewrite(x, snapshot.Empty(), &ir.Program{}, out)
+	c.rewrite(x, snapshot.Empty(), out)
 	return out
 }
 
