@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func numbered(n int, format string) string {
@@ -92,6 +94,7 @@ func TestRulesSeeEachEditOfASharedPart(t *testing.T) {
 
 // This test counts the allocations of the whole process, so it is not parallel.
 func TestCostGrowsWithTheSizeOfAnObject(t *testing.T) {
+	testenv.Integration(t)
 	rule := routeRule(`deny contains "no" if count(input.route.ip_rules.deny) > 10000`)
 	for name, edit := range map[string]func(c *cluster, size int){
 		"added paths": func(c *cluster, size int) {

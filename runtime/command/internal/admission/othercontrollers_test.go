@@ -24,6 +24,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/settings"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
@@ -340,6 +341,7 @@ func (c *strictCluster) restore(backup map[snapshot.Ref]string, command string, 
 }
 
 func TestVeleroRestoresInTheOrderOfTheGuide(t *testing.T) {
+	testenv.Integration(t)
 	t.Parallel()
 	old := newGuardedCluster(t)
 	old.apply(old.fromGuide("canary", "rollout.yaml")...)
