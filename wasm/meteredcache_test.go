@@ -56,14 +56,18 @@ func TestModuleIsInstrumentedOnce(t *testing.T) {
 
 // Another build's binary is never used, but its file must not count as damaged.
 func TestReleasedMeteredModuleIsReadable(t *testing.T) {
-	for _, release := range []string{"f5a302e3", "0e00aea1", "bf11dd74", "3dbe85b0", "0fa94501", "68154118", "24ab4c92", "3032c010", "601d114b"} {
-		t.Run(release, func(t *testing.T) { testReleasedMeteredModule(t, release) })
+	fixtures, err := filepath.Glob("../testdata/state-*/metered-module")
+	if err != nil || len(fixtures) == 0 {
+		t.Fatalf("got the fixtures %q, %v", fixtures, err)
+	}
+	for _, fixture := range fixtures {
+		t.Run(filepath.Base(filepath.Dir(fixture)), func(t *testing.T) { testReleasedMeteredModule(t, fixture) })
 	}
 }
 
-func testReleasedMeteredModule(t *testing.T, release string) {
+func testReleasedMeteredModule(t *testing.T, fixture string) {
 	path := filepath.Join(t.TempDir(), "module")
-	released, err := os.ReadFile("../testdata/state-" + release + "/metered-module")
+	released, err := os.ReadFile(fixture)
 	if err := errors.Join(err, os.WriteFile(path, released, 0o600)); err != nil {
 		t.Fatal(err)
 	}

@@ -33,62 +33,76 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// The fixtures that released builds wrote.
-const (
-	firstRelease    = "../../testdata/state"
-	secondRelease   = "../../testdata/state-bda368b"
-	thirdRelease    = "../../testdata/state-e7dacba3"
-	fourthRelease   = "../../testdata/state-f5a302e3"
-	fifthRelease    = "../../testdata/state-0e00aea1"
-	sixthRelease    = "../../testdata/state-bf11dd74"
-	seventhRelease  = "../../testdata/state-3dbe85b0"
-	eighthRelease   = "../../testdata/state-0fa94501"
-	ninthRelease    = "../../testdata/state-68154118"
-	tenthRelease    = "../../testdata/state-24ab4c92"
-	eleventhRelease = "../../testdata/state-3032c010"
-	twelfthRelease  = "../../testdata/state-601d114b"
-)
-
-// releasedRoutes are the paths of each fixture with their status. /legacy is mutated, and kept by onDeny: keepLastGood.
-// /site/admin is a lost target. The third release also holds a Wasm module that would close every route.
-var releasedRoutes = map[string]map[string]int{
-	firstRelease:  {"/page": http.StatusAccepted, "/moved": http.StatusMovedPermanently},
-	secondRelease: {"/page": http.StatusAccepted, "/moved": http.StatusMovedPermanently, "/embedded": http.StatusMovedPermanently, "/legacy": http.StatusTemporaryRedirect},
-	thirdRelease: {"/page": http.StatusAccepted, "/moved": http.StatusMovedPermanently, "/embedded": http.StatusMovedPermanently, "/legacy": http.StatusTemporaryRedirect,
-		"/site": http.StatusUnauthorized, "/site/admin": http.StatusServiceUnavailable, "/guarded": http.StatusUnauthorized, "/guarded?key=" + guardKey: http.StatusMovedPermanently},
+// releasedVersion is the version 0.MINOR.0, whose binary wrote fixtures in testdata.
+type releasedVersion struct {
+	minor  int
+	commit string
+	// addedRoutes are the paths that its state adds to that of the version before, with their status.
+	addedRoutes map[string]int
 }
 
-func init() {
-	releasedRoutes[fourthRelease] = maps.Clone(releasedRoutes[thirdRelease])
-	releasedRoutes[fourthRelease]["/token"] = http.StatusUnauthorized
-	releasedRoutes[fifthRelease] = releasedRoutes[fourthRelease]
-	releasedRoutes[sixthRelease] = releasedRoutes[fourthRelease]
+// releasedVersions is ordered, and ends with the previous release.
+var releasedVersions = []releasedVersion{
+	{1, "c4752e7", map[string]int{"/page": http.StatusAccepted, "/moved": http.StatusMovedPermanently}},
+	// /legacy is mutated, and kept by onDeny: keepLastGood.
+	{2, "bda368b", map[string]int{"/embedded": http.StatusMovedPermanently, "/legacy": http.StatusTemporaryRedirect}},
+	// /site/admin is a lost target. The state also holds a Wasm module that would close every route.
+	{3, "e7dacba3", map[string]int{
+		"/site": http.StatusUnauthorized, "/site/admin": http.StatusServiceUnavailable,
+		"/guarded": http.StatusUnauthorized, "/guarded?key=" + guardKey: http.StatusMovedPermanently,
+	}},
+	{4, "f5a302e3", map[string]int{"/token": http.StatusUnauthorized}},
+	{5, "0e00aea1", nil},
+	{6, "bf11dd74", nil},
 	// Once the App crashes its Wasm module of ABI 1.1, only the stored output keeps these requests from /moved.
-	releasedRoutes[seventhRelease] = maps.Clone(releasedRoutes[fourthRelease])
-	releasedRoutes[seventhRelease]["/moved/app"] = http.StatusServiceUnavailable
+	{7, "3dbe85b0", map[string]int{"/moved/app": http.StatusServiceUnavailable}},
 	// The issuer is down, so these routes return 503 without the stored discovery document.
-	releasedRoutes[eighthRelease] = maps.Clone(releasedRoutes[seventhRelease])
-	releasedRoutes[eighthRelease]["/discovered"] = http.StatusUnauthorized
-	releasedRoutes[eighthRelease]["/login"] = http.StatusFound
-	releasedRoutes[ninthRelease] = maps.Clone(releasedRoutes[eighthRelease])
-	// One RoutePolicy with only restrictedPaths targets /shop and the lost target /site/shop.
-	releasedRoutes[ninthRelease]["/shop"] = http.StatusMovedPermanently
-	releasedRoutes[ninthRelease]["/shop/metrics"] = http.StatusForbidden
-	releasedRoutes[ninthRelease]["/site/shop/metrics"] = http.StatusServiceUnavailable
-	// The file of the Wasm module "webs" admits every address. Only its stored version rejects this client.
-	releasedRoutes[ninthRelease]["/moved/web"] = http.StatusForbidden
+	{8, "0fa94501", map[string]int{"/discovered": http.StatusUnauthorized, "/login": http.StatusFound}},
+	{9, "68154118", map[string]int{
+		// One RoutePolicy with only restrictedPaths targets /shop and the lost target /site/shop.
+		"/shop": http.StatusMovedPermanently, "/shop/metrics": http.StatusForbidden, "/site/shop/metrics": http.StatusServiceUnavailable,
+		// The file of the Wasm module "webs" admits every address. Only its stored version rejects this client.
+		"/moved/web": http.StatusForbidden,
+	}},
 	// Only the newer of the two stored policy revisions denies this route.
-	releasedRoutes[tenthRelease] = maps.Clone(releasedRoutes[ninthRelease])
-	releasedRoutes[tenthRelease]["/large"] = http.StatusNotFound
-	// A rollback has undone the newest revision, which admits that route.
-	releasedRoutes[eleventhRelease] = releasedRoutes[tenthRelease]
-	releasedRoutes[twelfthRelease] = releasedRoutes[tenthRelease]
+	{10, "24ab4c92", map[string]int{"/large": http.StatusNotFound}},
+	// A rollback has undone the newest revision, which admits /large.
+	{11, "3032c010", nil},
+	{12, "601d114b", nil},
+	// Once the Translator's Rego no longer compiles, only its stored version guards this route.
+	{13, "d53cd28d", map[string]int{"/inline": http.StatusMovedPermanently, "/inline/private": http.StatusForbidden}},
+}
+
+// releaseOf returns the version 0.MINOR.0.
+func releaseOf(minor int) releasedVersion { return releasedVersions[minor-1] }
+
+// forReleasesSince runs a subtest such as 0.13.0 for the version 0.MINOR.0 and each later one.
+func forReleasesSince(t *testing.T, minor int, test func(t *testing.T, release releasedVersion)) {
+	for _, release := range releasedVersions[minor-1:] {
+		t.Run(fmt.Sprintf("0.%d.0", release.minor), func(t *testing.T) { test(t, release) })
+	}
+}
+
+func (r releasedVersion) stateFixture() string {
+	if r.minor == 1 {
+		return "../../testdata/state"
+	}
+	return "../../testdata/state-" + r.commit
+}
+
+// routes returns the paths of the release's state with their status.
+func (r releasedVersion) routes() map[string]int {
+	routes := map[string]int{}
+	for _, release := range releasedVersions[:r.minor] {
+		maps.Copy(routes, release.addedRoutes)
+	}
+	return routes
 }
 
 // releasedState is a copy of a fixture. It is the test's working directory.
 type releasedState struct {
 	t       *testing.T
-	fixture string
+	release releasedVersion
 	// source is the subdirectory for the manifests, and input their text.
 	source, input string
 	sourceDown    atomic.Bool
@@ -103,12 +117,12 @@ func (s *releasedState) check(err error) {
 
 // hasGuards reports whether the fixture has guards, a lost target and a held Wasm module.
 func (s *releasedState) hasGuards() bool {
-	return s.fixture != firstRelease && s.fixture != secondRelease
+	return s.release.minor >= 3
 }
 
-func copyReleasedState(t *testing.T, fixture string) *releasedState {
-	s, dir := &releasedState{t: t, fixture: fixture}, t.TempDir()
-	original, err := filepath.Abs(fixture)
+func copyReleasedState(t *testing.T, release releasedVersion) *releasedState {
+	s, dir := &releasedState{t: t, release: release}, t.TempDir()
+	original, err := filepath.Abs(release.stateFixture())
 	s.check(errors.Join(err, os.CopyFS(dir, os.DirFS(original))))
 	t.Chdir(dir) // the stored policy revision refers to the relative path "policies"
 	sum := sha256.Sum256([]byte(filepath.Join(dir, "input.yaml")))
@@ -129,14 +143,15 @@ func copyReleasedState(t *testing.T, fixture string) *releasedState {
 	return s
 }
 
-// breakSources leaves the stored state as the only source of the Wasm module, the policies and the valid versions of objects.
+// breakSources leaves the stored state as the only source of the translators, the policies and the valid versions of objects.
 func (s *releasedState) breakSources() {
 	s.sourceDown.Store(true)
 	s.check(os.RemoveAll("policies"))
 	s.input = strings.Replace(s.input, `"host_redirect": true`, `"host_redirect": true, "timeout_ms": "soon"`, 1)
-	if s.fixture != firstRelease {
+	if s.release.minor >= 2 {
 		s.input = strings.NewReplacer("embedded.example.com", "a:b", `"tls.crt": "LS0t`, `"tls.crt": "AAAA`,
-			`"deadline": "1s"`, `"deadline": "soon"`, `"sha256": "2f70`, `"sha256": "0000`, `"state": "fine"`, `"state": "boom"`).Replace(s.input)
+			`"deadline": "1s"`, `"deadline": "soon"`, `"sha256": "2f70`, `"sha256": "0000`, `"state": "fine"`, `"state": "boom"`,
+			"package chancery.translate.", "pakage chancery.translate.").Replace(s.input)
 	}
 }
 
@@ -154,7 +169,11 @@ func (s *releasedState) serve(envoy, subcommand string) (string, []string) {
 	address := net.JoinHostPort(host, port)
 	put(t, "input.yaml", []byte(portField.ReplaceAllString(s.input, `"port": `+port)))
 	own := gatewaytest.Ports{Health: ports[1], Admin: ports[2], Ready: ports[3]}
-	args := own.Args(strings.Fields(subcommand), "--state-dir", "state", "--policies", "policies", "--module-keys", "keys", "--bind-address", host)
+	args := own.Args(strings.Fields(subcommand), "--state-dir", "state", "--policies", "policies", "--bind-address", host)
+	// Later fixtures have a Translator with source.rego, which --module-keys rejects.
+	if s.release.minor < 13 {
+		args = append(args, "--module-keys", "keys")
+	}
 	if s.hasGuards() {
 		args = append(args, "--modules", "modules", "--max-withdrawn-percent", "20")
 	}
@@ -164,17 +183,15 @@ func (s *releasedState) serve(envoy, subcommand string) (string, []string) {
 	if s.hasGuards() {
 		testenv.Eventually(t, "the Wasm module is held", func() bool { return confirmationHint.MatchString(log.String()) })
 	}
-	routes := maps.Clone(releasedRoutes[s.fixture])
+	routes := s.release.routes()
 	if _, holdsWidening := routes["/moved/web"]; holdsWidening {
 		testenv.Eventually(t, "the version that widens access is held", func() bool {
 			return strings.Contains(log.String(), "shadow.holdWidening is set")
 		})
 	}
 	// The issuer is down, so only jwt-keys.json has its keys. Later releases also share them in a Secret.
-	hasKeyFile := s.fixture == fourthRelease && hasStateDirectory
-	sharesKeys := slices.Contains([]string{
-		fifthRelease, sixthRelease, seventhRelease, eighthRelease, ninthRelease, tenthRelease, eleventhRelease, twelfthRelease,
-	}, s.fixture)
+	hasKeyFile := s.release.minor == 4 && hasStateDirectory
+	sharesKeys := s.release.minor >= 5
 	if hasKeyFile || sharesKeys {
 		routes["/token?jwt="+readText(t, "token")] = http.StatusMovedPermanently
 	}
@@ -187,7 +204,7 @@ func (s *releasedState) serve(envoy, subcommand string) (string, []string) {
 			return a.status == want
 		})
 	}
-	if s.fixture != firstRelease {
+	if s.release.minor >= 2 {
 		testenv.Eventually(t, "the certificate is served", func() bool {
 			c, err := tls.Dial("tcp", address, &tls.Config{ServerName: "secure.test", InsecureSkipVerify: true})
 			return err == nil && c.Close() == nil && c.ConnectionState().PeerCertificates[0].Subject.CommonName == "secure.test"
@@ -216,27 +233,20 @@ func plainStatus(port int, path string) int {
 
 func TestReleasedStateLoadsFully(t *testing.T) {
 	envoy := testenv.Envoy(t)
-	for fixture := range releasedRoutes {
-		t.Run(filepath.Base(fixture), func(t *testing.T) {
-			s := copyReleasedState(t, fixture)
-			s.breakSources()
-			log, damaged := s.serve(envoy, "serve input.yaml")
-			if len(damaged) > 0 || !strings.Contains(log, "serving the last known good configuration") {
-				t.Errorf("set aside: %v\n%s", damaged, log)
-			}
-		})
-	}
+	forReleasesSince(t, 1, func(t *testing.T, release releasedVersion) {
+		s := copyReleasedState(t, release)
+		s.breakSources()
+		log, damaged := s.serve(envoy, "serve input.yaml")
+		if len(damaged) > 0 || !strings.Contains(log, "serving the last known good configuration") {
+			t.Errorf("set aside: %v\n%s", damaged, log)
+		}
+	})
 }
 
 // A new pod has only the Secrets that the released build wrote while the sources were broken.
 func TestReleasedSecretsLoadFully(t *testing.T) {
 	config := kubetest.Dedicated(t).Config()
-	for _, fixture := range []string{
-		secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease, eighthRelease, ninthRelease, tenthRelease,
-		eleventhRelease, twelfthRelease,
-	} {
-		t.Run(filepath.Base(fixture), func(t *testing.T) { testReleasedSecrets(t, config, fixture) })
-	}
+	forReleasesSince(t, 2, func(t *testing.T, release releasedVersion) { testReleasedSecrets(t, config, release) })
 }
 
 const releasedEntrypoint = "entrypoint --namespace default --update-status=false --config-dir input.yaml"
@@ -253,10 +263,10 @@ func removeSharedState(t *testing.T, config *rest.Config) {
 	}
 }
 
-func testReleasedSecrets(t *testing.T, config *rest.Config, fixture string) {
+func testReleasedSecrets(t *testing.T, config *rest.Config, release releasedVersion) {
 	envoy := testenv.Envoy(t)
 	removeSharedState(t, config)
-	s := copyReleasedState(t, fixture)
+	s := copyReleasedState(t, release)
 	secrets, err := os.ReadFile("secrets.yaml")
 	s.check(errors.Join(err, os.RemoveAll("state")))
 	kubetest.NewClient(t, config).Apply(string(secrets))
@@ -270,18 +280,13 @@ func testReleasedSecrets(t *testing.T, config *rest.Config, fixture string) {
 // Only entrypoint reads listed-kinds.json.
 func TestReleasedClusterStateLoadsFully(t *testing.T) {
 	config := kubetest.Dedicated(t).Config()
-	for _, fixture := range []string{
-		thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease, eighthRelease, ninthRelease, tenthRelease,
-		eleventhRelease, twelfthRelease,
-	} {
-		t.Run(filepath.Base(fixture), func(t *testing.T) { testReleasedClusterState(t, config, fixture) })
-	}
+	forReleasesSince(t, 3, func(t *testing.T, release releasedVersion) { testReleasedClusterState(t, config, release) })
 }
 
-func testReleasedClusterState(t *testing.T, config *rest.Config, fixture string) {
+func testReleasedClusterState(t *testing.T, config *rest.Config, release releasedVersion) {
 	envoy := testenv.Envoy(t)
 	removeSharedState(t, config)
-	s := copyReleasedState(t, fixture)
+	s := copyReleasedState(t, release)
 	sum := sha256.Sum256([]byte(config.Host + "\x00default\x00"))
 	s.check(os.Rename(s.source, "state/cluster-"+hex.EncodeToString(sum[:6])))
 	t.Setenv("KUBECONFIG", kubetest.Kubeconfig(t, config))
@@ -300,7 +305,7 @@ func TestDamagedStateFileNeverStopsTheStart(t *testing.T) {
 		"modules/promoted.json", "modules/modules/*.wasm", "modules/modules/*.sig", "policies/record.json", "policies/*.json.gz",
 	} {
 		t.Run(filepath.Base(pattern), func(t *testing.T) {
-			s := copyReleasedState(t, firstRelease)
+			s := copyReleasedState(t, releaseOf(1))
 			files, _ := filepath.Glob(filepath.Join(s.source, pattern))
 			data, err := os.ReadFile(files[0])
 			s.check(err)

@@ -25,7 +25,7 @@ import (
 // A new Envoy gets the stored resources of the previous release, because the first compile is late.
 func TestUpgradeWithLateCompile(t *testing.T) {
 	onBothEnvoys(t, func(t *testing.T, args ...string) {
-		u := newUpgrade(t, release030, args)
+		u := newUpgrade(t, releaseOf(3), args)
 		u.serveStoredResources()
 		load := u.startLoad()
 		defer load.finish()
@@ -35,28 +35,13 @@ func TestUpgradeWithLateCompile(t *testing.T) {
 	})
 }
 
-func TestUpgradeAdoptsEnvoy(t *testing.T) { testUpgradeAdoptsEnvoy(t, release030) }
-
-func TestUpgradeFrom040AdoptsEnvoy(t *testing.T) { testUpgradeAdoptsEnvoy(t, release040) }
-
-func TestUpgradeFrom050AdoptsEnvoy(t *testing.T) { testUpgradeAdoptsEnvoy(t, release050) }
-
-func TestUpgradeFrom060AdoptsEnvoy(t *testing.T) { testUpgradeAdoptsEnvoy(t, release060) }
-
-func TestUpgradeFrom070AdoptsEnvoy(t *testing.T) { testUpgradeAdoptsEnvoy(t, release070) }
-
-func TestUpgradeFrom080AdoptsEnvoy(t *testing.T) { testUpgradeAdoptsEnvoy(t, release080) }
-
-func TestUpgradeFrom090AdoptsEnvoy(t *testing.T) { testUpgradeAdoptsEnvoy(t, release090) }
-
-func TestUpgradeFrom0100AdoptsEnvoy(t *testing.T) { testUpgradeAdoptsEnvoy(t, release0100) }
-
-func TestUpgradeFrom0110AdoptsEnvoy(t *testing.T) { testUpgradeAdoptsEnvoy(t, release0110) }
-
-func TestUpgradeFrom0120AdoptsEnvoy(t *testing.T) { testUpgradeAdoptsEnvoy(t, release0120) }
+func TestUpgradeAdoptsEnvoy(t *testing.T) {
+	testenv.Integration(t)
+	forReleasesSince(t, 3, testUpgradeAdoptsEnvoy)
+}
 
 // An Envoy with the bootstrap and the resources of a release connects to a new process.
-func testUpgradeAdoptsEnvoy(t *testing.T, release string) {
+func testUpgradeAdoptsEnvoy(t *testing.T, release releasedVersion) {
 	onEnvoysOf(t, release, func(t *testing.T, args ...string) {
 		u := newUpgrade(t, release, args)
 		u.startReleasedEnvoy()
@@ -79,28 +64,14 @@ func testUpgradeAdoptsEnvoy(t *testing.T, release string) {
 
 // onEnvoysOf runs the test of the previous release on both Envoys. Each release adds a test, so outside `make soak` the earlier ones
 // run only on the oldest Envoy.
-func onEnvoysOf(t *testing.T, release string, test func(t *testing.T, args ...string)) {
-	if release == release0120 || testenv.Effort(false, false, true) {
+func onEnvoysOf(t *testing.T, release releasedVersion, test func(t *testing.T, args ...string)) {
+	isPrevious := release.minor == len(releasedVersions)
+	if isPrevious || testenv.Effort(false, false, true) {
 		onBothEnvoys(t, test)
 		return
 	}
-	testenv.Integration(t)
 	test(t, "--envoy", testenv.OldestEnvoy(t))
 }
-
-// These are the commits of the releases.
-const (
-	release030  = "e7dacba3"
-	release040  = "f5a302e3"
-	release050  = "0e00aea1"
-	release060  = "bf11dd74"
-	release070  = "3dbe85b0"
-	release080  = "0fa94501"
-	release090  = "68154118"
-	release0100 = "24ab4c92"
-	release0110 = "3032c010"
-	release0120 = "601d114b"
-)
 
 // compileBlocker is a file with a Tenant without a name, which delays a process's first compile.
 const compileBlocker = "blocker.yaml"
@@ -115,9 +86,9 @@ type upgrade struct {
 }
 
 // newUpgrade starts no process. envoyArgs come from onBothEnvoys.
-func newUpgrade(t *testing.T, release string, envoyArgs []string) *upgrade {
+func newUpgrade(t *testing.T, release releasedVersion, envoyArgs []string) *upgrade {
 	u, fixture := prepareUpgrade(t, envoyArgs)
-	archive, err := zip.OpenReader("../../testdata/upgrade-" + release + "/" + fixture)
+	archive, err := zip.OpenReader("../../testdata/upgrade-" + release.commit + "/" + fixture)
 	u.check(err)
 	defer archive.Close()
 	u.restore(archive)

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -162,17 +163,23 @@ func TestOneNamespaceCannotFillTheSecret(t *testing.T) {
 }
 
 func TestReleasedLeaseListsItsKindsAndPools(t *testing.T) {
-	for release, pools := range map[string][]string{
-		"f5a302e3": {""}, "0e00aea1": {""}, "bf11dd74": {""}, "3dbe85b0": {""}, "0fa94501": {"", "internal"},
-		"68154118": {""}, "24ab4c92": {""}, "3032c010": {""}, "601d114b": {""},
-	} {
-		t.Run(release, func(t *testing.T) { testReleasedLease(t, release, pools) })
+	fixtures, err := filepath.Glob("../../../testdata/state-*/lease.json")
+	if err != nil || len(fixtures) == 0 {
+		t.Fatalf("got the fixtures %q, %v", fixtures, err)
+	}
+	for _, fixture := range fixtures {
+		release := filepath.Base(filepath.Dir(fixture))
+		pools := []string{""}
+		if release == "state-0fa94501" {
+			pools = append(pools, "internal")
+		}
+		t.Run(release, func(t *testing.T) { testReleasedLease(t, fixture, pools) })
 	}
 }
 
-func testReleasedLease(t *testing.T, release string, wantPools []string) {
+func testReleasedLease(t *testing.T, fixture string, wantPools []string) {
 	var lease coordinationv1.Lease
-	text, err := os.ReadFile("../../../testdata/state-" + release + "/lease.json")
+	text, err := os.ReadFile(fixture)
 	if err := errors.Join(err, json.Unmarshal(text, &lease)); err != nil {
 		t.Fatal(err)
 	}
