@@ -115,6 +115,7 @@ func (c *Compiler) confineBackends(x *compilation) {
 func (c *Compiler) confineProgram(x *compilation) {
 	if c.tenancy != nil {
 		x.update(c.tenancy.Program(x.linked.Program, x.Program))
+		x.update(c.tenancy.Buffers(x.Program, c))
 	}
 }
 

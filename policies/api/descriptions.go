@@ -73,6 +73,7 @@ var descriptions = map[string]map[string]string{
 		"infrastructure.annotations":  "Annotations that a Gateway may set in spec.infrastructure, in the same forms.",
 		"limits":                      "Maximum number of objects by kind, such as {Mapping: 100}.",
 		"maxRouteSize":                "Maximum of one route object's hosts times matches, including aliases. By default, there is no limit.",
+		"maxBufferedBytes":            "Lowers retry.maxBodyBytes, and the body limit of a route that buffers. By default, there is no limit.",
 		"maxPolicies":                 "Maximum number of the tenant's own policies. The default is 20.",
 	},
 	"RoutePolicy": {

@@ -181,8 +181,8 @@ func (t *Tenancy) checkLimits(one *Tenant) {
 	}
 	for _, kind := range slices.Sorted(maps.Keys(one.Spec.Limits)) {
 		help := kinds.DidYouMean(kind, known)
-		if kind == "maxRouteSize" {
-			help = "move it out of limits, to spec.maxRouteSize"
+		if kind == "maxRouteSize" || kind == "maxBufferedBytes" {
+			help = "move it out of limits, to spec." + kind
 		}
 		if help != "" && !slices.Contains(known, kind) {
 			t.Findings = append(t.Findings, one.Object.About(snapshot.Warning, codeValue, "spec.limits."+kind, fmt.Sprintf("%q is not a built-in kind", kind), help))
@@ -200,8 +200,8 @@ func (t *Tenancy) Grants(mode tenancy.Mode, platformNamespaces []string) *tenanc
 		})
 		tenants = append(tenants, &tenancy.Tenant{Name: one.Object.Name, Namespaces: t.Namespaces(one.Object.Name), Hosts: slices.Compact(hosts),
 			Paths: s.Paths, Ports: s.Ports, Secrets: filter(s.Secrets, objectGrant.MatchString), Backends: filter(s.Backends, validBackend), Limits: s.Limits,
-			MaxRouteSize: s.MaxRouteSize,
-			Gateways:     filter(s.Gateways, objectGrant.MatchString), Infrastructure: s.Infrastructure}) // an invalid entry matches no valid key
+			MaxRouteSize: s.MaxRouteSize, MaxBufferedBytes: s.MaxBufferedBytes,
+			Gateways: filter(s.Gateways, objectGrant.MatchString), Infrastructure: s.Infrastructure}) // an invalid entry matches no valid key
 		reserved := one.reserved
 		reserved.Name, reserved.Hosts = one.Object.Name, filter(reserved.Hosts, func(host string) bool {
 			owner, _ := t.holder(host)

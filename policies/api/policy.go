@@ -215,6 +215,8 @@ type TenantSpec struct {
 	Limits map[string]int `json:"limits,omitzero"`
 	// MaxRouteSize limits the hosts times matches of one route object. There is no default.
 	MaxRouteSize *int `json:"maxRouteSize,omitzero"`
+	// MaxBufferedBytes limits retry.maxBodyBytes, and the body limit of a route that buffers. There is no default.
+	MaxBufferedBytes *int64 `json:"maxBufferedBytes,omitzero"`
 	// MaxPolicies is how many policies of its own the tenant may have; 20 when absent.
 	MaxPolicies *int `json:"maxPolicies,omitzero"`
 }

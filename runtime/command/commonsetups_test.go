@@ -63,6 +63,10 @@ func TestCommandsOnCommonSetups(t *testing.T) {
 		{name: "own retries get the buffer", line: check, exit: 1, want: "costly",
 			now:  balancedSite("", "{matches: [{path: {value: /up}}], retry: {attempts: 7}, backendRefs: [{name: web, port: 80}]}") + policyOnShopRoute("name: p", "retry: {maxBodyBytes: 5000}"),
 			rego: "package chancery.route.p\ndeny contains `costly` if { r := input.route.retries; r.attempts == 7; r.max_body_bytes == 5000 }"},
+		{name: "guardrails read the buffer", now: site + policyOnShopRoute("name: p", "bodyLimit: {maxBytes: 5000, buffer: true}"),
+			rego: "package chancery.route.p\ndeny contains `costly` if input.route.body_buffered", line: check, exit: 1, want: "costly"},
+		{name: "guardrails see that a limit streams", now: site + policyOnShopRoute("name: p", "bodyLimit: {maxBytes: 5000}"),
+			rego: "package chancery.route.p\ndeny contains `streams` if input.route.body_buffered == false", line: check, exit: 1, want: "streams"},
 		{name: "retry buffer is bounded", now: site + policyOnShopRoute("name: p", "retry: {maxBodyBytes: 16777217}"), line: "check now.yaml", exit: 1, want: "16777216"},
 
 		{name: "two issuers for one token", now: site + login("a", "issuer: a") + login("b", "issuer: b"), line: test, exit: 1, want: "status: 401"},

@@ -816,6 +816,9 @@ spec:
                     type: integer
                   description: 'Maximum number of objects by kind, such as {Mapping: 100}.'
                   type: object
+                maxBufferedBytes:
+                  description: Lowers retry.maxBodyBytes, and the body limit of a route that buffers. By default, there is no limit.
+                  type: integer
                 maxPolicies:
                   description: Maximum number of the tenant's own policies. The default is 20.
                   type: integer

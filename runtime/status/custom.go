@@ -138,6 +138,9 @@ func (w *Writer) announce(ctx context.Context, r snapshot.Ref, want Outcome) {
 	for _, n := range newWarnings(before, want) {
 		w.event(ctx, o, n)
 	}
+	if want.ownWarnings != "" && want.ownWarnings != before.ownWarnings {
+		w.event(ctx, o, notice{reasonWarning, want.ownWarnings})
+	}
 }
 
 // composeCustom returns the merge patch for the status of a custom object. It keeps the conditions of other controllers.

@@ -57,7 +57,7 @@ type Outcome struct {
 	expiredCertificates string
 	// policyWarnings describes the violations of policies that do not stop the object; "" for none.
 	policyWarnings string
-	// ownWarnings are the Warnings of a Policy, PolicyException or Translator.
+	// ownWarnings are the warnings that get an Event; see addOwnWarnings.
 	ownWarnings string
 	// unused is the reason why a valid PolicyException waives nothing; zero if it is active.
 	unused notice

@@ -9,19 +9,19 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
-// reasonWarning is the reason of the Event for the warnings about a Policy, PolicyException or Translator, and about ignored address lists.
+// reasonWarning is the reason of the Event for the warnings that addOwnWarnings records.
 const reasonWarning = "ConfigurationWarning"
 
 // unusedReasons has the reason of a PolicyException's condition Active, by the code of its warning.
 var unusedReasons = map[*snapshot.Code]string{policies.CodeExpired: "Expired", policies.CodeUnknownPolicy: "NoEffect", engine.CodeNoEffect: "NoEffect"}
 
-// addOwnWarnings records the warnings about Chancery's kinds whose conditions stay true, and those about ignored address lists.
+// addOwnWarnings records the warnings about Chancery's kinds whose conditions stay true, ignored address lists and lowered buffers.
 func addOwnWarnings(outcomes map[snapshot.Ref]Outcome, diagnostics []snapshot.Diagnostic) {
 	for i := range diagnostics {
 		d := &diagnostics[i]
 		kind := d.Object.GroupKind()
 		isOwnKind := kind == policy.KindPolicy || kind == policy.KindException || kind == kindTranslator
-		needsEvent := isOwnKind || problem.IsIgnoredLists(d.Code)
+		needsEvent := isOwnKind || problem.IsIgnoredLists(d.Code) || problem.IsLoweredBuffer(d.Code)
 		if !needsEvent || d.Severity != snapshot.Warning {
 			continue
 		}

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -40,5 +41,28 @@ func TestExceptionShowsItsStateAndStaysHealthy(t *testing.T) {
 				t.Errorf("the health has changed; Argo CD reports %s", argo)
 			}
 		})
+	}
+}
+
+func TestLoweredBufferGivesTheRouteAnEvent(t *testing.T) {
+	t.Parallel()
+	const route = "HTTPRoute app/r parentRefs: [{name: g, namespace: default}], rules: [{backendRefs: [{name: web, port: 80}]}]"
+	cluster, w := newObserver(t, platform...), newDeriver()
+	cluster.put(route, "Service app/web ports: [{port: 80}]",
+		"RoutePolicy app/p targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: r}], "+
+			"bodyLimit: {maxBytes: 4000000, buffer: true}")
+	for _, step := range []struct{ limit, want string }{
+		{"", ""},
+		{"maxBufferedBytes: 1000", "lowered from 4000000 to 1000 bytes"},
+		{"maxBufferedBytes: 2000", "lowered from 4000000 to 2000 bytes"},
+		{"maxBufferedBytes: 4000000", ""},
+	} {
+		tenant := objecttest.Decode(t, "{apiVersion: chancery.dev/v1alpha1, kind: Tenant, metadata: {name: app}, "+
+			"spec: {owner: a, namespaces: [app], hosts: [a.test], "+step.limit+"}}")
+		cluster.snapshot = cluster.snapshot.Derive([]*snapshot.Object{tenant}, nil, nil)
+		got := w.refreshed(cluster.observe()).wanted[cluster.decode(route).Ref].ownWarnings
+		if !strings.Contains(got, step.want) || (got == "") != (step.want == "") {
+			t.Errorf("with %q, the Event is %q, want %q", step.limit, got, step.want)
+		}
 	}
 }

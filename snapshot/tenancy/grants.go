@@ -74,6 +74,8 @@ type Tenant struct {
 	Infrastructure Infrastructure
 	// MaxRouteSize, if set and positive, limits the hosts times matches of one route object.
 	MaxRouteSize *int
+	// MaxBufferedBytes, if set and positive, limits the request body that a route's buffer or retries hold in Envoy's memory.
+	MaxBufferedBytes *int64
 }
 
 // String names the tenant in a message.

@@ -171,6 +171,11 @@ func rejectionExpression(list []*ir.Filter) string {
 		if guard := guardNames[x.Name]; guard != "" {
 			gatewayGuard(x.Name, guard, x.Origins)
 		}
+		if auth, ok := x.Config.(*ir.ExtAuthz); ok && auth.Body.Limit() > 0 {
+			for _, name := range guards.AuthServiceFilters {
+				gatewayGuard(name, guardNames[x.Name], x.Origins)
+			}
+		}
 	}
 
 	return b.String() + celRejections + "[" + guards.RejectionKeyExpression() + "]"

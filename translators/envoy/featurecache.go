@@ -227,6 +227,9 @@ func (e *Emitter) routeGuards(r *ir.Route, list []*cachedFeature) (set *guards.S
 		if f := set.CheckSkipList(&c.Feature); len(f) > 0 {
 			report(r.Features[i], f, snapshot.Warning, "apply it to every client")
 		}
+		if f := set.CheckAuthBody(&c.Feature); len(f) > 0 {
+			report(r.Features[i], f, snapshot.Warning, "can forward a body that the server has seen only in part")
+		}
 	}
 	if e.older(guards.FeatureChainMinor) {
 		var f checks.Errors

@@ -61,6 +61,14 @@ type ExtAuthzBody struct {
 	Partial bool `json:"partial,omitempty"`
 }
 
+// Limit returns the size above which a request gets status 413, or 0 for none. b may be nil.
+func (b *ExtAuthzBody) Limit() uint32 {
+	if b == nil || b.Partial {
+		return 0
+	}
+	return b.MaxBytes
+}
+
 // ExtAuthzRoute configures FilterExtAuthz for one route. Disabled skips authorization. Context is sent to the service as
 // context extensions (gRPC only).
 type ExtAuthzRoute struct {

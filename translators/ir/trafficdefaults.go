@@ -52,6 +52,9 @@ func (r *Route) EffectiveForward() *Forward {
 	if hasDefaultRetry && len(f.Mirrors) > 0 { // Envoy would apply the size limit to the mirrors too.
 		f.Retry = new(*f.Retry)
 		f.Retry.MaxBodyBytes = 0
+	} else if hasDefaultRetry && r.BufferedBytes() > int64(f.Retry.MaxBodyBytes) { // The buffer has already spent that memory.
+		f.Retry = new(*f.Retry)
+		f.Retry.MaxBodyBytes = uint32(min(r.BufferedBytes(), math.MaxUint32))
 	}
 	if f.TimeoutMillis == 0 || f.TimeoutMillis != int64(r.Defaults.TimeoutMillis) {
 		return &f
@@ -66,6 +69,21 @@ func (r *Route) EffectiveForward() *Forward {
 		f.TimeoutMillis = 0
 	}
 	return &f
+}
+
+// BufferedBytes returns the route's lowest body limit if one of its limits buffers, and otherwise 0.
+func (r *Route) BufferedBytes() int64 {
+	lowest, buffers := int64(math.MaxInt64), false
+	for _, f := range r.Features {
+		if f != nil && f.BodyLimit != nil {
+			lowest = min(lowest, f.BodyLimit.MaxBytes)
+			buffers = buffers || f.BodyLimit.Buffer
+		}
+	}
+	if !buffers {
+		return 0
+	}
+	return lowest
 }
 
 func (d TrafficDefaults) retryPolicy() *RetryPolicy {

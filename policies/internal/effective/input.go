@@ -67,6 +67,7 @@ type Route struct {
 	CORS           *CORS           `json:"cors,omitzero" doc:"Absent without a CORS policy"`
 	Compression    []string        `json:"compression" oneof:"br gzip zstd" doc:"Encodings with which responses are compressed"`
 	BodyLimit      int64           `json:"body_limit_bytes,omitzero" doc:"Largest request body; absent without a limit"`
+	BodyBuffered   bool            `json:"body_buffered" doc:"True if the route or the Module resource buffers each request body"`
 	Upgrades       []string        `json:"upgrades" doc:"Allowed protocol upgrades in lower case, such as websocket"`
 	CircuitBreaker *CircuitBreaker `json:"circuit_breaker,omitzero" doc:"Highest limits of the backends, without mirrors. Absent unless the route forwards"`
 	LoadBalancer   *LoadBalancer   `json:"load_balancer,omitzero" doc:"Load balancer of the first backend. Absent unless the route forwards"`

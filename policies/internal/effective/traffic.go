@@ -25,13 +25,15 @@ func corsOf(c *ir.CORS) *CORS {
 	return out
 }
 
-// setBodySettings sets the compression and the lowest body limit, from the route and from the filters of its chain.
+// setBodySettings sets the compression, the buffering and the lowest body limit, from the route and from the filters of its chain.
 func (r *Route) setBodySettings(chain *ir.HTTPChain, route *ir.Route) {
 	limit := func(bytes int64) { r.BodyLimit = min(cmp.Or(r.BodyLimit, bytes), bytes) }
+	r.BodyBuffered = route.BufferedBytes() > 0
 	for _, f := range chain.Filters {
 		switch c := f.Config.(type) {
 		case *ir.Buffer:
 			limit(int64(c.MaxRequestBytes))
+			r.BodyBuffered = true
 		case *ir.Compressor:
 			r.Compression = []string{"gzip"}
 		}

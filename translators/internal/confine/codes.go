@@ -64,4 +64,12 @@ var (
 			"Unless the main Service has the same value, a new Service is not created until the annotation is granted or removed, even if its value is public. "+
 			"An existing Service keeps its private value, or takes the main Service's value if that restricts the network too.",
 		"Remove the entry, or add its key to spec.infrastructure of the Tenant.")
+	codeLoweredBuffer = snapshot.Notice.Code("CH-TENANT-015", "Buffer lowered to the tenant's limit",
+		"The route's retry.maxBodyBytes, or the body limit with which it buffers, exceeds spec.maxBufferedBytes of its Tenant. "+
+			"The route is served with the Tenant's value. A larger body gets 413 if the route buffers, and is otherwise not retried.",
+		"Lower the value, or ask the platform team to raise spec.maxBufferedBytes of the Tenant.")
+	codeUnlimitedBuffer = snapshot.Notice.Code("CH-TENANT-016", "Tenant has no limit for buffers",
+		"The route's retry.maxBodyBytes, or the body limit with which it buffers, exceeds 1 MiB, and its Tenant has no "+
+			"spec.maxBufferedBytes. The route keeps its value. Its uploads can fill Envoy's heap, and every team then gets 503.",
+		"Lower the value to 1048576, or ask the platform team to set spec.maxBufferedBytes of the Tenant.")
 )

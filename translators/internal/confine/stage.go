@@ -4,6 +4,7 @@
 //   - Fragments limits each object's fragments to its owner's grant.
 //   - Clusters replaces the DNS names and cluster IPs that a tenant could redirect, and Endpoints checks the addresses behind them.
 //   - Program handles the rules that depend on the linked result, including changes by Wasm modules.
+//   - Buffers limits the request bodies that the final routes hold in memory.
 package confine
 
 import (
@@ -11,6 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/translators/internal/routecache"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -38,6 +40,7 @@ type Stage struct {
 
 	foreign map[snapshot.Ref]foreignFragments
 	tables  hostRewriter
+	buffers bufferLimiter
 
 	pins  pins
 	audit audit
@@ -55,7 +58,7 @@ func New(grants *tenancy.Grants, serves func(*snapshot.Snapshot, *snapshot.Objec
 	}
 	return &Stage{grants: grants, serves: serves, in: snapshot.Empty(), out: snapshot.Empty(), excessRoots: map[snapshot.GroupKind]refSet{},
 		rejected: map[snapshot.GroupKind]map[snapshot.Ref]snapshot.Diagnostic{}, excess: map[snapshot.GroupKind]refSet{}, audit: newAudit(),
-		tables: &ir.Rewriter[*confinedHost]{}}
+		tables: &ir.Rewriter[*confinedHost]{}, buffers: &bufferCache{routes: routecache.New[*bufferedRoute]()}}
 }
 
 // Grants returns the stage's grants. s may be nil.

@@ -222,13 +222,13 @@ func (d *Describer) globalSource(o origin) Source {
 	return Source{}
 }
 
-// hasCeiling reports whether a merge policy has replaced the value. That includes the values of features, such as a body limit.
+// hasCeiling reports whether a merge policy or a Tenant has replaced the value, which can be that of a feature, such as a body limit.
 func (o origin) hasCeiling() bool {
 	if o.route == nil {
 		return false
 	}
 	record, _ := o.route.Sources.Of(o.field)
-	return record.Ceiling != ""
+	return record.Ceiling != "" || record.Asked != 0
 }
 
 // isMirrorFilter is false for a shadow Mapping, and for the connection and header changes of a mirror.
@@ -245,6 +245,8 @@ func (d *Describer) routeSource(s Setting) Source {
 		source := Source{Object: record.Object, Field: refined(d.document(record.Object), record.At, o.field)}
 		if record.Ceiling != "" {
 			source.By = "policy " + record.Ceiling
+		}
+		if o.hasCeiling() {
 			source.Asked = askedText(record)
 		}
 		return source

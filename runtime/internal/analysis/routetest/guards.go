@@ -112,14 +112,20 @@ func (c *client) passChainFilter(chain *ir.FilterChain, f *ir.Filter, o *simulat
 	case *ir.AddressRules:
 		return c.checkAddress(config)
 	case *ir.Buffer:
-		return c.checkLength(int64(config.MaxRequestBytes))
+		return c.checkLength(int64(config.MaxRequestBytes), "bodyLimit")
 	case *ir.Lua:
 		return &response{unknown: unknownRoute, reason: "a Lua script of the Module resource can change or reject the request"}
 	case *ir.ExtAuthz:
 		if isClosed {
 			return &response{status: o.Status, rejectedBy: "authService", reason: o.Reason}
 		}
-		if ir.GuardsOf(chain, o.Matched).Auth != nil && c.identity == nil {
+		if ir.GuardsOf(chain, o.Matched).Auth == nil {
+			return nil
+		}
+		if rejection := c.checkLength(int64(config.Body.Limit()), "authService"); rejection != nil {
+			return rejection
+		}
+		if c.identity == nil {
 			return deniedByServer("authService")
 		}
 	}
@@ -208,19 +214,22 @@ func (c *client) checkAddress(rules *ir.AddressRules) *response {
 }
 
 func (c *client) checkBodyLimit(f *ir.Feature) *response {
-	if f.BodyLimit == nil {
-		return nil
+	switch {
+	case f.BodyLimit != nil:
+		return c.checkLength(f.BodyLimit.MaxBytes, "bodyLimit")
+	case f.ExternalAuth != nil:
+		return c.checkLength(int64(f.ExternalAuth.Body.Limit()), "externalAuth")
 	}
-	return c.checkLength(f.BodyLimit.MaxBytes)
+	return nil
 }
 
-// checkLength assumes a body of the size in the Content-Length header.
-func (c *client) checkLength(limit int64) *response {
-	if length, _ := strconv.ParseInt(c.header("content-length"), 10, 64); length <= limit {
+// checkLength assumes a body of the size in the Content-Length header. A limit of 0 admits every size.
+func (c *client) checkLength(limit int64, guard string) *response {
+	if length, _ := strconv.ParseInt(c.header("content-length"), 10, 64); limit == 0 || length <= limit {
 		return nil
 	}
 	reason := "the body exceeds " + strconv.FormatInt(limit, 10) + " bytes"
-	return &response{status: http.StatusRequestEntityTooLarge, rejectedBy: "bodyLimit", bodyLimit: limit, reason: reason}
+	return &response{status: http.StatusRequestEntityTooLarge, rejectedBy: guard, bodyLimit: limit, reason: reason}
 }
 
 // customFilter returns the step for the filters of Wasm modules at a position.

@@ -250,7 +250,7 @@ func (r *Replay) compareShares(l *accesslog.Line, old *candidate, was []*share) 
 		d.failIf(func(now *share) bool { return r.losesService(d.was, now) })
 	case admitsFewerNames(r.base.filterChain(&old.Trace).TLS, r.now.filterChain(&c.Trace).TLS):
 		d.unknown = &response{reason: "subjectAltNames admits fewer clients, and the log lacks the names in the client's certificate"}
-	case was[0].rejectedBy == "bodyLimit" && c.shares[0].bodyLimit > was[0].bodyLimit:
+	case was[0].bodyLimit > 0 && c.shares[0].bodyLimit > was[0].bodyLimit:
 		d.unknown = &response{reason: "the body limit rises, and the log lacks the size of a rejected body"}
 	case kept < len(was), refusesSome:
 		d.unknown = &response{reason: "only a part of a traffic split changes, and the log does not show which part the request gets"}

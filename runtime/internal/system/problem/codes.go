@@ -35,6 +35,9 @@ func IsUnappliedAnnotation(c *snapshot.Code) bool { return c.ID == "CH-ATTACH-02
 // IsIgnoredLists selects named address lists that are not applied. A command sets Related if its input may only lack their Policy.
 func IsIgnoredLists(c *snapshot.Code) bool { return c.ID == "CH-ATTACH-071" }
 
+// IsLoweredBuffer selects a route's setting that its Tenant's maxBufferedBytes has lowered.
+func IsLoweredBuffer(c *snapshot.Code) bool { return c.ID == "CH-TENANT-015" }
+
 // IsMissingIdentity selects an authorization rule on a route without a login.
 func IsMissingIdentity(c *snapshot.Code) bool { return c.ID == "CH-ATTACH-501" }
 

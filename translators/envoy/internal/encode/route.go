@@ -46,8 +46,8 @@ func (w *Writer) Route(r *ir.Route, present func(string) bool, filters map[strin
 	}
 	w.text(fieldRouteName, r.Name)
 	to := r.EffectiveForward()
-	if to != nil && to.Retry != nil && to.Retry.MaxBodyBytes > 0 {
-		w.Trusted(fieldRouteBodyBufferLimit, wrapperspb.UInt64(uint64(to.Retry.MaxBodyBytes)))
+	if limit := retryBufferLimit(r, to); limit > 0 {
+		w.Trusted(fieldRouteBodyBufferLimit, wrapperspb.UInt64(limit))
 	}
 	actions := 0
 	if to != nil {
@@ -65,6 +65,19 @@ func (w *Writer) Route(r *ir.Route, present func(string) bool, filters map[strin
 	if actions != 1 {
 		f.Add(checks.CodeValue, "action", "a route must have exactly one action, found %d", actions)
 	}
+}
+
+// retryBufferLimit returns the size up to which the router keeps a body for retries, or 0 for the connection's buffer limit.
+func retryBufferLimit(r *ir.Route, to *ir.Forward) uint64 {
+	if to == nil || to.Retry == nil {
+		return 0
+	}
+	limit, buffered := uint64(to.Retry.MaxBodyBytes), uint64(max(r.BufferedBytes(), 0))
+	if limit > 0 && limit < buffered {
+		return limit
+	}
+	// Envoy 1.36 counts a buffered body twice. The body limit still bounds the memory.
+	return max(limit, 2*buffered)
 }
 
 // varyOrigin is appended to the backend's values.

@@ -70,6 +70,20 @@ func extAuthz(c *ir.ExtAuthz, present func(string) bool, f *checks.Errors) *auth
 	return out
 }
 
+// authBodyLimit returns the size of the body that the filter's service must see whole, or 0.
+func authBodyLimit(x *ir.Filter) uint32 {
+	if c, ok := x.Config.(*ir.ExtAuthz); ok {
+		return c.Body.Limit()
+	}
+	return 0
+}
+
+func skipsAuthService(r *ir.Route) bool {
+	auth, _ := r.Filters[ir.FilterExtAuthz].(*ir.ExtAuthzRoute)
+	isDisabled := auth != nil && auth.Disabled
+	return r.Own || isDisabled
+}
+
 // failsClosed reports whether the filter has no usable service.
 func failsClosed(c *ir.ExtAuthz, present func(string) bool) bool {
 	return c.Closed != "" || c.Cluster == "" || !present(c.Cluster)

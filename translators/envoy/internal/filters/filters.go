@@ -43,6 +43,9 @@ func OfChain(list []*ir.Filter, s *ir.HTTPSettings, login *guards.Slot, present 
 		if x.Name == ir.FilterRateLimit { // Its descriptors may use headers that a route's authentication sets.
 			out, middle = append(out, middle...), nil
 		}
+		if limit := authBodyLimit(x); limit > 0 {
+			out = append(out, guards.AuthServiceLimit(limit, f)...)
+		}
 		if m := Message(x, present, f); m != nil {
 			filter := build.HTTPFilter(x.Name, m, f)
 			filter.Disabled = x.Name == ir.FilterCORS
@@ -107,6 +110,8 @@ func Message(x *ir.Filter, present func(string) bool, f *checks.Errors) checks.V
 // Global records whether any filter chain has the ext_authz filter and the rate limit filter.
 type Global struct {
 	Auth, Limits bool
+	// LimitsAuthBody is set if any chain has the filters of guards.AuthServiceLimit.
+	LimitsAuthBody bool
 	// NamesSpans is set if any chain has ir.Tracing.RouteNames.
 	NamesSpans bool
 	// Older is set for an Envoy before 1.40.
@@ -133,6 +138,11 @@ func OfRoute(r *ir.Route, global Global, features map[string]*anypb.Any, f *chec
 	}
 	if r.Own && global.Auth {
 		put(ir.FilterExtAuthz, build.ExtAuthzRoute(&ir.ExtAuthzRoute{Disabled: true}))
+	}
+	if global.LimitsAuthBody && skipsAuthService(r) {
+		for _, name := range guards.AuthServiceFilters {
+			put(name, &routev3.FilterConfig{Disabled: true})
+		}
 	}
 	for _, name := range wire.SortedKeys(r.Filters) {
 		switch c := r.Filters[name].(type) {
@@ -183,6 +193,7 @@ func GlobalOf(listeners []*ir.Listener) (s Global) {
 			}
 			for _, x := range c.HTTP.Filters {
 				s.Auth = s.Auth || x.Name == ir.FilterExtAuthz
+				s.LimitsAuthBody = s.LimitsAuthBody || authBodyLimit(x) > 0
 				s.Limits = s.Limits || x.Name == ir.FilterRateLimit
 			}
 		}

@@ -2,6 +2,7 @@ package guards
 
 import (
 	"bytes"
+	"cmp"
 	"math"
 	"net/http"
 	"sync"
@@ -15,12 +16,14 @@ import (
 	bufferv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/buffer/v3"
 	compositev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/composite/v3"
 	faultv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/fault/v3"
+	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -41,6 +44,44 @@ func bodyLimitOf(x *featureFilter) uint64 {
 	return x.message.(*bodyv3.BodySizeLimit).MaxRequestBytes.Value
 }
 
+// limitBody lowers the set's body limit. 0 means no limit.
+func (s *Set) limitBody(limit uint64) {
+	if limit > 0 {
+		s.bodyLimit = min(cmp.Or(s.bodyLimit, limit), limit)
+	}
+}
+
+// impliedLimit returns the body limit that the feature's auth server needs, or 0. The ext_authz filter does not count the data that ends
+// a request: the last frame of HTTP/2, or a whole body that an earlier filter has held. A limit cannot spare the clients of a skip list.
+func (x *Feature) impliedLimit() uint64 {
+	if x.skip.id != "" {
+		return 0
+	}
+	return x.authBody
+}
+
+// CheckAuthBody reports if the routes of the set accept a larger body than the feature's auth server receives.
+func (s *Set) CheckAuthBody(x *Feature) (f checks.Errors) {
+	isLimited := s.bodyLimit > 0 && s.bodyLimit <= x.authBody
+	if x.authBody > 0 && !isLimited {
+		f.Add(checks.CodeUnseenBody, "", "with skipAuthenticationFrom, maxBodyBytes needs a bodyLimit.maxBytes of at most %d", x.authBody)
+	}
+	return f
+}
+
+// AuthServiceFilters are the names of the filters of AuthServiceLimit.
+var AuthServiceFilters = []string{"chancery.auth_body", "chancery.auth_length"}
+
+// AuthServiceLimit returns the filters that enforce the AuthService's body limit, for the reason given at impliedLimit. They work on
+// every Envoy, and precede the ext_authz filter, which would buffer the body anyway.
+func AuthServiceLimit(limit uint32, f *checks.Errors) []*hcmv3.HttpFilter {
+	buffer := build.WithMatcher(&bufferv3.Buffer{MaxRequestBytes: wrapperspb.UInt32(limit)}, exceptUpgrades(nil))
+	return []*hcmv3.HttpFilter{
+		{Name: AuthServiceFilters[0], ConfigType: &hcmv3.HttpFilter_TypedConfig{TypedConfig: buffer}},
+		build.HTTPFilter(AuthServiceFilters[1], lengthLimit(uint64(limit)), f),
+	}
+}
+
 // setBodyLimit adds the limit to filter settings. An older Envoy can limit a body only while it buffers it. The buffer
 // misses a body that arrives while an earlier filter holds the request, so lengthFilter then checks the Content-Length, which the
 // buffer also sets for a chunked body.
@@ -53,14 +94,19 @@ func setBodyLimit(settings map[string]*anypb.Any, limit uint64, buffers, older b
 	limit = min(limit, math.MaxUint32)
 	buffer := &bufferv3.Buffer{MaxRequestBytes: wrapperspb.UInt32(uint32(limit))}
 	settings[bodyFilter] = build.Pack(&bufferv3.BufferPerRoute{Override: &bufferv3.BufferPerRoute_Buffer{Buffer: buffer}})
+	settings[lengthFilter] = build.Pack(lengthLimit(limit))
+}
+
+// lengthLimit rejects a request by its Content-Length.
+func lengthLimit(limit uint64) *faultv3.HTTPFault {
 	tooLong := &routev3.HeaderMatcher_RangeMatch{RangeMatch: &typev3.Int64Range{Start: int64(limit) + 1, End: math.MaxInt64}}
-	settings[lengthFilter] = build.Pack(&faultv3.HTTPFault{
+	return &faultv3.HTTPFault{
 		Headers: []*routev3.HeaderMatcher{{Name: "content-length", HeaderMatchSpecifier: tooLong}, upgradeHeader(false)},
 		Abort: &faultv3.FaultAbort{
 			ErrorType:  &faultv3.FaultAbort_HttpStatus{HttpStatus: http.StatusRequestEntityTooLarge},
 			Percentage: &typev3.FractionalPercent{Numerator: 100},
 		},
-	})
+	}
 }
 
 // limitAction runs the limit on Envoy 1.40. The buffer comes last, because this kind of chain skips the filters after one that waits.

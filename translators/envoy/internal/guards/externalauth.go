@@ -59,6 +59,7 @@ func translateExternalAuth(b *featureBuilder, c *ir.ExternalAuth) {
 		config := routeExtAuthz(c, u)
 		config.FilterEnabledMetadata = b.skip.otherClients()
 		x := b.add(orderExternalAuth, config)
+		b.authBody = uint64(c.Body.Limit())
 		if len(c.Context) > 0 {
 			x.routeConfig = b.Errs.Pack("context", build.ExtAuthzRoute(&ir.ExtAuthzRoute{Context: c.Context}))
 		}

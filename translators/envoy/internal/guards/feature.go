@@ -132,6 +132,8 @@ type Feature struct {
 	claimHeaders, UncopiedHeaders []string
 	// repeatsHeaders is set if an auth server can give an identity header several values.
 	repeatsHeaders bool
+	// authBody is the size of the body that an auth server must see whole, or 0.
+	authBody uint64
 	// tokens are the tokens that the feature accepts.
 	tokens  []verifiedToken
 	Secrets []*ir.Resource

@@ -45,6 +45,8 @@ type Set struct {
 	HidesBeforeLimits bool
 	// OnlyBodyLimit is set if all features are body limits. The limit is then a shared setting.
 	OnlyBodyLimit bool
+	// bodyLimit is the lowest limit, including those that auth servers imply, or 0.
+	bodyLimit uint64
 }
 
 // NeedsNewerEnvoy reports whether the set has a filter of the feature in a place where the Envoy cannot build it.
@@ -88,7 +90,6 @@ type setBuilder struct {
 	// positions names the route slots of each feature by its id.
 	positions   map[string]string
 	steps       int
-	bodyLimit   uint64
 	buffersBody bool
 }
 
@@ -105,6 +106,7 @@ func NewSet(key string, features []*Feature, older, upgrades bool, f *checks.Err
 	var filters []ownedFilter
 	var hidden, claimHeaders []string
 	for _, feature := range features {
+		b.limitBody(feature.impliedLimit())
 		hidden = append(hidden, feature.hiddenHeaders...)
 		claimHeaders = append(claimHeaders, feature.claimHeaders...)
 		for _, x := range feature.filters {
@@ -246,7 +248,7 @@ func (b *setBuilder) place(x *featureFilter, feature *Feature) {
 	case x.order == orderRateLimit:
 		b.laterLimits = append(b.laterLimits, x)
 	case x.order == orderBodyLimit:
-		b.bodyLimit = min(cmp.Or(b.bodyLimit, bodyLimitOf(x)), bodyLimitOf(x))
+		b.limitBody(bodyLimitOf(x))
 		b.buffersBody = b.buffersBody || x.buffers
 	case laterLogins == 1:
 		b.useRouteSlot(loginRouteSlots[b.loginSteps], x, feature)

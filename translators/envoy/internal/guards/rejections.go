@@ -21,6 +21,9 @@ const (
 	LoginRedirect = "oauth.missing_credentials"
 )
 
+// bodyRejections are the keys of the lowest body limit. The second is that of lengthFilter.
+var bodyRejections = []string{"request_payload_too_large", "fault_filter_abort"}
+
 // RejectionKeys returns the keys of the route metadata under which a feature of the set rejects requests.
 func RejectionKeys(c *Feature, set *Set) (keys []string) {
 	if c.clients != nil {
@@ -30,6 +33,9 @@ func RejectionKeys(c *Feature, set *Set) (keys []string) {
 		keys = append(keys, id.String())
 	} else if len(c.claims) > 0 {
 		keys = append(keys, rbacDetails(claimPolicy(c)))
+	}
+	if limit := c.impliedLimit(); limit > 0 && limit == set.bodyLimit {
+		keys = append(keys, bodyRejections...)
 	}
 	for _, x := range c.filters {
 		isPlaced := func(placed *featureFilter) bool {
@@ -44,8 +50,10 @@ func RejectionKeys(c *Feature, set *Set) (keys []string) {
 		case x.order == orderGRPCWeb: // not a guard
 		case x.limit != nil:
 			keys = append(keys, set.limitKeys(x)...)
-		case x.order == orderBodyLimit: // The second is lengthFilter.
-			keys = append(keys, "request_payload_too_large", "fault_filter_abort")
+		case x.order == orderBodyLimit:
+			if bodyLimitOf(x) == set.bodyLimit {
+				keys = append(keys, bodyRejections...)
+			}
 		case slices.ContainsFunc(set.inRoute, isPlaced):
 			keys = append(keys, chainRejection)
 		case x.order == orderLogin:
