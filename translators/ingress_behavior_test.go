@@ -71,6 +71,38 @@ func TestNginxGuardsCoverWhatNginxRoutes(t *testing.T) {
 	expectRoutes(t, r, "a.test/shop => web.app:80")
 }
 
+func TestClosedPathFollowsRegexesOfItsHost(t *testing.T) {
+	annotated := func(name, annotations, host, path string) string {
+		return manifestOf("Ingress", name+", annotations: {"+nginx+annotations+"}", ingressRule("chancery", host, path, "web"))
+	}
+	const open, closed = " => web.app:80", " => 503"
+	for _, pathType := range []string{"Prefix", "Exact", "ImplementationSpecific"} {
+		base := ingressBase + manifestOf("Ingress", "wide", ingressRule("chancery", "a.test", "/", "web")) +
+			manifestOf("Ingress", "longer", ingressRule("chancery", "a.test", "/admin/help", "web")) +
+			strings.Replace(annotated("admin", "auth-type: basic", "a.test", "/admin"), "Prefix", pathType, 1)
+		st := newScenario(t, base)
+		expectRoutes(t, st.last, "a.test/ADMIN"+open)
+		for _, annotation := range []string{"use-regex: 'true'", "rewrite-target: /new"} {
+			_, r := st.edit(annotated("peer", annotation, "a.test", "/old"))
+			expectRoutes(t, r, "a.test/admin"+closed, "a.test/ADMIN"+closed, "a.test:80/Admins/x"+closed, "a.test/admin/help"+open, "a.test/x"+open)
+			expectDiagnostics(t, r, "error CH-INGRESS-010 admin metadata.annotations."+nginx+"auth-type",
+				"warning CH-INGRESS-011 peer metadata.annotations."+nginx+strings.Split(annotation, ":")[0])
+		}
+		for _, peer := range []string{
+			annotated("peer", "use-regex: 'false'", "a.test", "/old"), annotated("peer", "rewrite-target: /old", "a.test", "/old"),
+			annotated("peer", "use-regex: 'true'", "b.test", "/old"), annotated("peer", "use-regex: 'true', "+nginx+"canary: 'true'", "a.test", "/"),
+		} {
+			_, r := st.edit(peer)
+			expectRoutes(t, r, "a.test/admin"+closed, "a.test/ADMIN"+open)
+		}
+		_, r := st.edit(annotated("other/peer", "use-regex: 'true'", "a.test", "/old"))
+		expectRoutes(t, r, "a.test/ADMIN"+closed)
+		if pathType != "ImplementationSpecific" {
+			expectRoutes(t, r, "a.test/admins"+open)
+		}
+	}
+}
+
 func TestNginxAnnotationsWarn(t *testing.T) {
 	for name, value := range map[string]string{"proxy-read-timeout": "300", "no-such-name": "x", "enable-modsecurity": "false", "auth-url": "", "auth-tls-verify-client": "off", "canary": "false"} {
 		r := newScenario(t, ingressBase+manifestOf("Ingress", fmt.Sprintf("shop, annotations: {%s: %q}", nginx+name, value), ingressRule("chancery", "a.test", "/", "web"))).last

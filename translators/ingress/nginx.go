@@ -11,6 +11,8 @@ import (
 	networking "k8s.io/api/networking/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/internal/annotations"
 	"github.com/chancery-gateway/chancery/translators/internal/re2check"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -181,4 +183,46 @@ func (l *translation) nginxPattern(p *networking.HTTPIngressPath) *ir.Match {
 		prefix, _, _ = strings.Cut(p.Path[:first], ".")
 	}
 	return &ir.Match{PathKind: ir.PathPrefix, Path: "/" + strings.TrimPrefix(prefix, "/"), IgnoreCase: true}
+}
+
+// regexHosts finds the Ingresses that make ingress-nginx read every path of a host as a regular expression, by "namespace/host".
+// An empty namespace finds those of all namespaces.
+var regexHosts = snapshot.NewIndex("ingress/regex-hosts", func(o *snapshot.Object) (keys []string) {
+	usesRegex, target := enabled(strings.TrimSpace(nginxAnnotation(o, "use-regex"))), strings.TrimSpace(nginxAnnotation(o, "rewrite-target"))
+	mayUseRegex := usesRegex || target != ""
+	if !mayUseRegex || IsCanary(o) {
+		return nil
+	}
+	for host, paths := range rulePaths(o) {
+		if usesRegex || slices.ContainsFunc(paths, func(p rulePath) bool { return p.path != target }) {
+			keys = append(keys, o.Namespace+"/"+host, "/"+host)
+		}
+	}
+	return keys
+}, Kind)
+
+func (l *translation) isRegexHost(namespace, host string) bool {
+	for o := range l.v.Lookup(regexHosts, namespace+"/"+cmp.Or(host, "*")) {
+		if l.f.isOurs(o, l.v) {
+			return true
+		}
+	}
+	return false
+}
+
+// closeOtherSpellings widens the routes of a closed literal path, from index first on, if another Ingress makes it a regular
+// expression. Then /admin also guards /ADMIN and /admins. Another namespace can cause only the former, so that it closes no other path.
+func (l *translation) closeOtherSpellings(host string, p *networking.HTTPIngressPath, d *emissary.Derived, first int) {
+	literal := l.out.Routes[first:]
+	if len(literal) == 0 || !l.isRegexHost("", host) {
+		return
+	}
+	// The literal routes stay, because an Exact path has a higher precedence, and the Prefix path /admin/ also matches /admin.
+	if literal[0].Route.Match.PathKind != ir.PathPrefix && l.isRegexHost(l.o.Namespace, host) {
+		prefix := &emissary.Derived{Name: d.Name + "-prefix", At: d.At, OneLabel: d.OneLabel, Except: d.Except, Status: d.Status}
+		l.route(host, prefix, &api.MappingSpec{Prefix: cmp.Or(p.Path, "/")}, &p.Backend, d.At+".backend")
+	}
+	for _, r := range l.out.Routes[first:] {
+		r.Route.Match.IgnoreCase = true
+	}
 }

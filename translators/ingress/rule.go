@@ -90,7 +90,9 @@ func (l *translation) ruleHostname(name, at string) (host string, ok bool) {
 // path adds the routes of one path of a rule.
 func (l *translation) path(host string, p *networking.HTTPIngressPath, d *emissary.Derived, closed bool) {
 	closed = l.backendClosed(&p.Backend, d.At) || closed
-	if closed && !isSolver(p) {
+	closed = closed && !isSolver(p)
+	first := len(l.out.Routes)
+	if closed {
 		d.Status = http.StatusServiceUnavailable
 		if strings.HasPrefix(p.Path, "/~/") && strings.Contains(l.adoptedFrom, "kong") { // Kong marks a regular expression with "/~".
 			p = new(*p)
@@ -98,7 +100,6 @@ func (l *translation) path(host string, p *networking.HTTPIngressPath, d *emissa
 		}
 		if pattern := l.nginxPattern(p); pattern != nil {
 			// The route is ordered by the length of the path as written, as in ingress-nginx.
-			first := len(l.out.Routes)
 			l.route(host, d, &api.MappingSpec{Prefix: cmp.Or(p.Path, "/")}, &p.Backend, d.At+".backend")
 			for _, r := range l.out.Routes[first:] {
 				m := &r.Route.Match
@@ -116,6 +117,9 @@ func (l *translation) path(host string, p *networking.HTTPIngressPath, d *emissa
 		l.challengeHost(host, d.At)
 	}
 	l.route(host, d, spec, &p.Backend, d.At+".backend")
+	if closed {
+		l.closeOtherSpellings(host, p, d, first)
+	}
 }
 
 // exactPrecedence puts exact paths first, as in Emissary.
