@@ -173,6 +173,7 @@ func TestEnvoyGatewayGuardsAreAppliedOrClose(t *testing.T) {
 		{"stricter Module resource", clients("path: {disableMergeSlashes: true}, headers: {withUnderscoresAction: DropHeader}") +
 			global("merge_slashes: true, reject_requests_with_escaped_slashes: true, headers_with_underscores_action: REJECT_REQUEST"), "[] [// 400 _] []"},
 		{"certificates", clients(mutual + ", timeout: {http: {streamIdleTimeout: 1h}}"), unchanged},
+		{"certificates with names", clients(strings.Replace(mutual, "caC", "subjectAltNames: {dnsNames: [{value: a}]}, caC", 1)), unchanged},
 		{"certificates with hashes", clients(strings.Replace(mutual, "caC", "spkiHashes: [a], caC", 1)), "[https/ https/office] [// 307 _] [ATTACH-020 EXTEND-002]"},
 		{"certificates of a dropped CA", clients(strings.Replace(mutual, "name: cert", "kind: Secret", 1)), "[] [// 307 _] [GATEWAY-041 GATEWAY-043]"},
 		{"certificates on an insecure port", clients(mutual) + edgeGateway("eg", "tls: {frontend: {"+strings.Replace(frontend, "caC", "mode: AllowInsecureFallback, caC", 1)+"}}"), losesIdentity},

@@ -44,12 +44,33 @@ type clientPolicy struct {
 	requiresCertificate, readsAddressHeader bool
 	// caNames are the Secrets and ConfigMaps whose CAs the policy trusts.
 	caNames []string
-	// hasFurtherChecks is set if a certificate of those CAs is not enough, as with subjectAltNames.
+	// names are the exact subjectAltNames. They are nil only without that field.
+	names []string
+	// hasFurtherChecks is set if a certificate of those CAs with one of the names is not enough, as with crl.
 	hasFurtherChecks bool
 	// unsetDefaults are Envoy Gateway's defaults for slashes and underscores that the policy does not replace or repeat.
 	unsetDefaults []string
 	// proxyProtocolField is the field that enables the PROXY protocol, or "".
 	proxyProtocolField string
+}
+
+// nameMatchers are the parts of subjectAltNames that a listener can check.
+type nameMatchers struct {
+	DNSNames, URIs, IPAddresses []struct{ Type, Value string }
+}
+
+// exact returns nil only for a nil m.
+func (m *nameMatchers) exact() []string {
+	if m == nil {
+		return nil
+	}
+	names := []string{}
+	for _, match := range slices.Concat(m.DNSNames, m.URIs, m.IPAddresses) {
+		if cmp.Or(match.Type, "Exact") == "Exact" {
+			names = append(names, match.Value)
+		}
+	}
+	return names
 }
 
 func (f *FrontEnd) readClientPolicy(o *snapshot.Object, v *snapshot.View) *clientPolicy {
@@ -64,8 +85,9 @@ func (f *FrontEnd) readClientPolicy(o *snapshot.Object, v *snapshot.View) *clien
 					Optional          bool
 					CACertificateRefs []struct{ Name string }
 					Mode              string
+					SubjectAltNames   *nameMatchers
 
-					SubjectAltNames, SPKIHashes, CertificateHashes, CRL any
+					SPKIHashes, CertificateHashes, CRL any
 				}
 			}
 		}
@@ -76,7 +98,8 @@ func (f *FrontEnd) readClientPolicy(o *snapshot.Object, v *snapshot.View) *clien
 		for _, ref := range c.CACertificateRefs {
 			p.caNames = append(p.caNames, ref.Name)
 		}
-		p.hasFurtherChecks = c.SubjectAltNames != nil || c.SPKIHashes != nil || c.CertificateHashes != nil || c.CRL != nil
+		p.names = c.SubjectAltNames.exact()
+		p.hasFurtherChecks = c.SPKIHashes != nil || c.CertificateHashes != nil || c.CRL != nil
 		isOptional := c.Optional && c.Mode == ""
 		p.requiresCertificate = !isOptional && c.Mode != "Request" && c.Mode != "VerifyIfGiven"
 	}

@@ -397,6 +397,11 @@ func TestUntranslatedGuardsCloseTheirTargets(t *testing.T) {
 	plain := edge(httpsListener, "")
 	validating := edge(httpsListener, frontendTLS)
 	const settings = "listeners: {https: {clientValidation: {caCertificateRefs: [{kind: ConfigMap, name: ca}]}}}"
+	const anna = ", subjectAltNames: {dnsNames: [{value: anna}]}"
+	const otherNames = "listener https of Gateway/app/edge admits certificates with names that the policy does not list"
+	admitting := func(names string) string {
+		return edgeWithSettings(httpsListener, strings.Replace(settings, "]", "], subjectAltNames: ["+names+"]", 1))
+	}
 	twoHosts := strings.Replace(httpsListener, "port:", "hostname: a.test, port:", 1) + ", " + strings.Replace(httpsListener, "https", "other", 1)
 	for _, c := range []struct {
 		name, input string
@@ -417,6 +422,12 @@ func TestUntranslatedGuardsCloseTheirTargets(t *testing.T) {
 		{name: "hand-written settings", input: requiring(sameCA+names) + edgeWithSettings(httpsListener, settings)},
 		{name: "settings of another listener", input: requiring(sameCA) + edgeWithSettings(twoHosts, settings), want: []string{"edge/other: tls.clientValidation"}},
 		{name: "translated without the names", input: requiring(sameCA+names) + edge(httpsListener, "tls: {}"), translated: validating, want: []string{closed}},
+		{name: "translated names", input: requiring(sameCA+anna) + plain, translated: admitting("anna")},
+		{name: "translated names, and crl", input: requiring(sameCA+anna+", crl: {}") + plain,
+			translated: admitting("anna"), want: []string{closed}},
+		{name: "names of an earlier version", input: requiring(sameCA+anna) + plain,
+			translated: admitting("anna, ben"), want: []string{otherNames, closed}},
+		{name: "names next to validation in the Gateway", input: requiring(sameCA+anna) + validating, want: []string{otherNames}},
 
 		{name: "address header", input: header + edge(httpListener, ""), want: []string{"edge/http: clientIPDetection for address guards"}},
 		{name: "address header on TCP", input: header + edge(tcpListener, "") + route("TCPRoute", "edge")},

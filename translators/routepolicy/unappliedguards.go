@@ -37,7 +37,7 @@ func (f *FrontEnd) UnappliedGuards(policies []*snapshot.Object, s *snapshot.Snap
 	for _, l := range gatewayListeners(p, v) {
 		for _, policy := range byTarget.of(l) {
 			own := out[policy.Ref]
-			own.Diagnostics = append(own.Diagnostics, policy.otherCAs(l)...)
+			own.Diagnostics = append(own.Diagnostics, policy.otherClients(l)...)
 			if guard := f.missingGuard(policy, l, v); guard.Name != "" {
 				closed := &ir.RoutePolicy{Origin: policy.Object, Closed: true, Guards: []ir.PolicyGuard{guard}}
 				own.Attachments = append(own.Attachments, ir.Attachment{Target: l.parent, Section: string(l.Name), Policy: closed})
@@ -175,8 +175,9 @@ func (l gatewayListener) frontendTLS() gw.TLSConfig {
 	return tls.Frontend.Default
 }
 
-// requiredCAs returns the sources of the CAs from which the compiled listener requires a certificate, if it does.
-func (l gatewayListener) requiredCAs() []ir.Origin {
+// requiredCertificate returns the sources of the CAs from which the compiled listener requires a certificate, if it does, and the
+// names to which it limits them.
+func (l gatewayListener) requiredCertificate() (cas []ir.Origin, names []string) {
 	name := ""
 	if l.Hostname != nil && *l.Hostname != "*" {
 		name = strings.ToLower(string(*l.Hostname))
@@ -184,15 +185,15 @@ func (l gatewayListener) requiredCAs() []ir.Origin {
 	for _, c := range l.port.Chains {
 		isOwn := c.HTTP != nil && cmp.Or(c.Match.ServerNames...) == name && slices.Contains(c.Origins, l.parent)
 		if isOwn && c.TLS.VerifiesClients() {
-			return cmp.Or(ir.Find(l.secrets, c.TLS.Validation), &ir.Secret{}).Sources
+			return cmp.Or(ir.Find(l.secrets, c.TLS.Validation), &ir.Secret{}).Sources, c.TLS.VerifySAN
 		}
 	}
-	return nil
+	return nil, nil
 }
 
 // isValidatedBy reports whether the compiled listener has the policy's check of certificates, or a hand-written replacement.
 func (p *clientPolicy) isValidatedBy(l gatewayListener, hasHandWrittenSettings bool) bool {
-	cas := l.requiredCAs()
+	cas, names := l.requiredCertificate()
 	isReplaced := hasHandWrittenSettings && l.parent == l.gateway.Ref
 	switch {
 	case len(cas) == 0:
@@ -201,18 +202,32 @@ func (p *clientPolicy) isValidatedBy(l gatewayListener, hasHandWrittenSettings b
 		return true
 	}
 	// The check may be inherited from another listener, or translated from an earlier version of the policy.
-	return !p.hasFurtherChecks && !slices.ContainsFunc(cas, p.lacksCA)
+	return !p.hasFurtherChecks && !slices.ContainsFunc(cas, p.lacksCA) && p.admitsAll(names)
+}
+
+// admitsAll reports whether the policy admits every name that a listener admits. A listener without names admits all.
+func (p *clientPolicy) admitsAll(names []string) bool {
+	isUnlisted := func(name string) bool { return !slices.Contains(p.names, name) }
+	isSubset := len(names) > 0 && !slices.ContainsFunc(names, isUnlisted)
+	return p.names == nil || isSubset
 }
 
 func (p *clientPolicy) lacksCA(ca ir.Origin) bool { return !slices.Contains(p.caNames, ca.Name) }
 
-// otherCAs warns about each CA that the listener trusts in place of the policy's. It compares only names, because a move often
-// copies a Secret to a ConfigMap.
-func (p *clientPolicy) otherCAs(l gatewayListener) (warnings []snapshot.Diagnostic) {
+// otherClients warns about each CA and about names that the listener trusts in place of the policy's. It compares only the names of
+// CAs, because a move often copies a Secret to a ConfigMap.
+func (p *clientPolicy) otherClients(l gatewayListener) (warnings []snapshot.Diagnostic) {
 	if !p.requiresCertificate {
 		return nil
 	}
-	for _, ref := range l.requiredCAs() {
+	cas, names := l.requiredCertificate()
+	if len(cas) > 0 && len(p.names) > 0 && !p.admitsAll(names) {
+		message := fmt.Sprintf("listener %s of %s admits certificates with names that the policy does not list", l.Name, l.parent)
+		const help = "spec.tls.frontend checks no names, so remove it; " +
+			"in hand-written client settings, list them in listeners.NAME.clientValidation.subjectAltNames"
+		warnings = append(warnings, p.About(snapshot.Warning, codeClientValidation, "spec.tls.clientValidation.subjectAltNames", message, help))
+	}
+	for _, ref := range cas {
 		if p.lacksCA(ref) {
 			message := fmt.Sprintf("%s trusts the CA in %s %s, which the policy does not name", l.gateway.Ref, ref.Kind, ref.Name)
 			const help = "check that it issues certificates only to the same clients, or correct spec.tls.frontend or the client settings of the Gateway"

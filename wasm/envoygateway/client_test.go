@@ -11,6 +11,10 @@ import (
 func TestClientTrafficPolicyBecomesSettings(t *testing.T) {
 	t.Parallel()
 	const onHTTPS, idle = "targetRefs: [{kind: Gateway, name: edge, sectionName: https}], ", "timeout: {http: {streamIdleTimeout: 1h}}"
+	const untranslatedNames = "warning tls.clientValidation.subjectAltNames"
+	named := func(lists string) string {
+		return onGateway + "tls: {clientValidation: {caCertificateRefs: [{name: ca}], subjectAltNames: {" + lists + "}}}"
+	}
 	for _, c := range []policyCase{
 		{name: "TLS of the only TLS listener", spec: onHTTPS + "http3: {}, tls: {minVersion: '1.3', maxVersion: Auto, ciphers: [A], alpnProtocols: [h2]}",
 			want: "{http3: true, minTLSVersion: '1.3', ciphers: [A], alpnProtocols: [h2]}"},
@@ -32,6 +36,20 @@ func TestClientTrafficPolicyBecomesSettings(t *testing.T) {
 		{name: "required certificates", spec: onGateway + "tls: {clientValidation: {caCertificateRefs: [{name: ca}]}}",
 			want: "{listeners: {https: {clientValidation: {caCertificateRefs: [{kind: Secret, name: ca}]}}}}"},
 		{name: "optional certificates", spec: onGateway + "tls: {clientValidation: {caCertificateRefs: [{name: ca}], optional: true}}", reports: "warning tls.clientValidation.optional"},
+		{name: "exact names",
+			spec: named("dnsNames: [{value: a.test}], uris: [{type: Exact, value: 'spiffe://a/b'}], ipAddresses: [{value: 'fd00::1'}]"),
+			want: "{listeners: {https: {clientValidation: {caCertificateRefs: [{kind: Secret, name: ca}], " +
+				"subjectAltNames: [a.test, 'fd00::1', 'spiffe://a/b']}}}}"},
+		{name: "name by suffix", spec: named("dnsNames: [{value: a.test}, {type: Suffix, value: b.test}]"), reports: untranslatedNames},
+		{name: "wildcard name", spec: named("dnsNames: [{value: '*.a.test'}]"), reports: untranslatedNames},
+		{name: "name in the wrong list", spec: named("uris: [{value: a.test}]"), reports: untranslatedNames},
+		{name: "email address", spec: named("dnsNames: [{value: a.test}], emailAddresses: [{value: a@a.test}]"), reports: untranslatedNames},
+		{name: "unknown field of a name", spec: named("dnsNames: [{value: a.test, typ: Suffix}]"), reports: untranslatedNames},
+		{name: "no names", spec: named(""), reports: untranslatedNames},
+		{name: "names and hashes", spec: onGateway + "tls: {clientValidation: {caCertificateRefs: [{name: ca}], spkiHashes: [a], " +
+			"subjectAltNames: {dnsNames: [{value: a.test}]}}}", reports: "warning tls.clientValidation.spkiHashes"},
+		{name: "age of connections", spec: onGateway + "connection: {connectionLimit: {value: 9, maxConnectionDuration: 1m}}",
+			reports: "warning connection.connectionLimit.maxConnectionDuration, warning connection.connectionLimit.value"},
 		{name: "further checks of certificates", spec: onGateway + "tls: {clientValidation: {caCertificateRefs: [{name: ca}], crl: {}}}", reports: "warning tls.clientValidation.crl"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

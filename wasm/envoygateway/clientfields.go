@@ -3,6 +3,8 @@ package main
 import (
 	"cmp"
 	"maps"
+	"net/netip"
+	"regexp"
 	"slices"
 	"time"
 
@@ -78,14 +80,19 @@ func (p *policy) clientSettings(validation any) map[string]clientSetting {
 
 	p.dropUnless(s.At("tcpKeepalive"), "{}") // Chancery always enables it.
 	p.dropUnless(s.At("connection", "maxAcceptPerSocketEvent"), "1")
+	for _, name := range []string{"maxConnectionDuration", "maxRequestsPerConnection"} {
+		if f := s.At("connection", "connectionLimit", name); f.IsSet() {
+			p.unsupported(f, "Chancery has one value for all Gateways", "set clients."+name+" in defaults.yaml of the ConfigMap chancery-defaults")
+		}
+	}
 	for _, f := range s.Unread() {
 		p.unsupported(f, "the field has no translation, or its value has the wrong type", "replace it as docs/reference/envoy-gateway.md describes, or remove it")
 	}
 	return all
 }
 
-// clientValidation translates a policy that requires a certificate of its CAs, and checks nothing else. For any other, it warns and
-// returns nil. Chancery itself closes the routes of a listener that then lacks a required certificate.
+// clientValidation translates a policy that requires a certificate of its CAs, and checks at most its names. For any other, it warns
+// and returns nil. Chancery itself closes the routes of a listener that then lacks a required certificate.
 func (p *policy) clientValidation() any {
 	validation := p.spec.At("tls", "clientValidation")
 	var refs []object
@@ -103,14 +110,56 @@ func (p *policy) clientValidation() any {
 	}
 	warnUnless(validation.At("optional"), "false")
 	warnUnless(validation.At("mode"), `"RequireAndVerify"`)
+	sans := validation.At("subjectAltNames")
+	names := exactNames(sans)
+	if sans.IsSet() && names == nil {
+		isExact = false
+		p.unsupported(sans, "only exact dnsNames, uris and ipAddresses without a wildcard are translated", "list each client with the type Exact")
+	}
 	for _, f := range validation.Unread() {
 		isExact = false
-		p.unsupported(f, "a Gateway checks only that its CA issued a valid certificate", "use a CA for only these clients, or check the certificate in the backend")
+		p.unsupported(f, "a Gateway checks only the CA and the names of a certificate",
+			"list the clients in subjectAltNames instead, or check the certificate in the backend")
 	}
 	if !isExact {
 		return nil
 	}
-	return object{"caCertificateRefs": refs}
+	return compact(object{"caCertificateRefs": refs, "subjectAltNames": names})
+}
+
+var (
+	dnsName = regexp.MustCompile(`^[\w-]+(\.[\w-]+)*$`)
+	uriName = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9+.-]*:[!-)+-~]+$`)
+)
+
+// exactNames returns nil unless it can translate all of subjectAltNames.
+func exactNames(sans *sdk.Field) (names []string) {
+	for _, kind := range sans.Keys() {
+		for _, match := range sans.At(kind).List() {
+			name := match.At("value").Text()
+			if cmp.Or(match.At("type").Text(), "Exact") != "Exact" || kindOfName(name) != kind {
+				return nil
+			}
+			names = append(names, name)
+		}
+	}
+	if len(sans.Unread()) > 0 {
+		return nil
+	}
+	return names
+}
+
+// kindOfName returns the list of subjectAltNames that a name belongs in. The client setting has one list, and infers each kind like this.
+func kindOfName(name string) string {
+	switch _, err := netip.ParseAddr(name); {
+	case err == nil:
+		return "ipAddresses"
+	case dnsName.MatchString(name):
+		return "dnsNames"
+	case uriName.MatchString(name):
+		return "uris"
+	}
+	return "invalid"
 }
 
 // forwardedFor returns the field xForwardedFor, or an absent field if the policy finds the address in another way.

@@ -103,7 +103,10 @@ func (t *translation) resetInherited(spec object) {
 }
 
 func (t *translation) timeouts(http *sdk.Field) object {
-	t.dropUnless(http.At("maxConnectionDuration"), `"0s"`)
+	if f := http.At("maxConnectionDuration"); f.IsSet() && f.JSON() != `"0s"` {
+		t.unsupported(f, "a RoutePolicy does not limit the age of backend connections",
+			"use the Translator recipe backend-connection-age; clients.maxConnectionDuration in defaults.yaml limits only client connections")
+	}
 	t.dropUnless(http.At("maxStreamDuration"), `"0s"`)
 	request := http.At("requestTimeout").Text()
 	if !t.merges || !t.inherits("timeout", "http", "requestTimeout") {

@@ -27,7 +27,8 @@ func needsClientPolicy(policy layer, features []*ir.Feature, layers []layer) boo
 
 func clientPolicyHelp(policy *ir.RoutePolicy) string {
 	if policy.Guards[0].Name == "tls.clientValidation" {
-		return "fix the policy's warnings, or require client certificates in spec.tls.frontend of the Gateway or in the client setting listeners.NAME.clientValidation"
+		return "fix the policy's warnings, or use the client setting listeners.NAME.clientValidation, which has subjectAltNames; " +
+			"spec.tls.frontend of the Gateway admits every certificate of its CAs"
 	}
 	return "the routes have address guards: fix the policy's warnings, or give the Gateway Chancery's class and the client setting trustedProxies or proxyProtocol"
 }
