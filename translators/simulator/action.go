@@ -44,15 +44,14 @@ func routeOutcome(p *ir.Program, h *ir.HTTPChain, route *ir.Route, matched strin
 			o.Status = 301
 		}
 		o.Location = location(route.Redirect, matched, x)
+		rewritten := *x // Envoy rewrites the request before it evaluates the response headers.
+		rewritten.target = redirectedTarget(route.Redirect, matched, x)
+		o.replaceLocation(route, &rewritten)
 	case route.Direct != nil:
 		o.Kind, o.Status, o.Body = Answered, route.Direct.Status, route.Direct.Body
 		if o.Status == 201 || o.Status >= 300 && o.Status < 400 {
 			o.Location = location(&ir.Redirect{}, matched, x)
-			for _, h := range route.ResponseHeaders.Add {
-				if strings.EqualFold(h.Name, "location") {
-					o.Location, o.Reason = expandLocation(h.Value, x)
-				}
-			}
+			o.replaceLocation(route, x)
 		}
 	case route.Forward != nil:
 		forward(p, route.Forward, &route.Match, matched, taken, x, &o)
@@ -237,12 +236,20 @@ func location(r *ir.Redirect, matched string, x *normalizedRequest) string {
 			}
 		}
 	default:
-		path = rewrite(x, matched, r.PrefixRewrite, r.RegexRewrite)
+		path = redirectedTarget(r, matched, x)
 	}
 	if r.StripQuery && !strings.Contains(r.Path, "?") {
 		path, _, _ = strings.Cut(path, "?")
 	}
 	return scheme + "://" + host + port + "/" + strings.TrimPrefix(path, "/")
+}
+
+// redirectedTarget returns the request target after the rewrite of a redirect. Envoy ignores an empty result.
+func redirectedTarget(r *ir.Redirect, matched string, x *normalizedRequest) string {
+	if r.RegexRewrite != nil && substitute(r.RegexRewrite, x.path) == "" {
+		return x.target
+	}
+	return rewrite(x, matched, r.PrefixRewrite, r.RegexRewrite)
 }
 
 func allowsUpgrade(route *ir.Route, upgrade string) bool {

@@ -101,11 +101,29 @@ func forwarded(x *normalizedRequest, chain *ir.HTTPChain, settings *ir.HTTPSetti
 // headerCommand matches an escaped percent sign, or one of Envoy's commands. It captures the name in %REQ(name)%.
 var headerCommand = regexp.MustCompile(`%%|%REQ\((:?[\w-]+)\)%|%[^%]+%`)
 
+// replaceLocation applies a Location in the route's response headers.
+func (o *Outcome) replaceLocation(route *ir.Route, x *normalizedRequest) {
+	for _, h := range route.ResponseHeaders.Add {
+		if strings.EqualFold(h.Name, "location") {
+			o.Location, o.Reason = expandLocation(h.Value, o.Location, x)
+		}
+	}
+}
+
 // expandLocation evaluates the commands in the value of a Location header. If it cannot, it returns only the reason.
-func expandLocation(value string, x *normalizedRequest) (location, whyUnknown string) {
+// original is the Location that the header replaces.
+func expandLocation(value, original string, x *normalizedRequest) (location, whyUnknown string) {
+	_, query, _ := strings.Cut(x.target, "?")
 	location = headerCommand.ReplaceAllStringFunc(value, func(command string) string {
-		if command == "%%" {
+		switch command {
+		case "%%":
 			return "%"
+		case "%RESP(location)%":
+			return original
+		case "%CEL(request.query)%": // The ingress-nginx Wasm module writes $args like this, and $is_args like the next case.
+			return query
+		case "%CEL(request.query == '' ? '' : '?')%":
+			return strings.Repeat("?", min(len(query), 1))
 		}
 		name := strings.ToLower(headerCommand.FindStringSubmatch(command)[1])
 		// The simulator has only examples of these two headers.

@@ -2,9 +2,11 @@ package attach
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/internal/substitution"
 	"github.com/chancery-gateway/chancery/translators/internal/traffic"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -20,6 +22,10 @@ func (a *attachedRoute) applyRedirect() {
 			r.Redirect = new(*r.Redirect) // Other listeners share the original.
 			r.Redirect.RegexRewrite = l.Settings.Redirect
 			r.Sources = r.Sources.With(ir.Source{Field: "requestRedirect.path", Object: l.Origin.Ref, At: "spec.redirect"})
+			if message, help := substitution.CheckRedirect(l.Settings.Redirect, &r.Match); message != "" {
+				message = fmt.Sprintf("on %s, %s", r.Origins[0], message)
+				a.diagnostics = append(a.diagnostics, l.Origin.About(snapshot.Warning, substitution.CodeInvalidPath, "spec.redirect", message, help))
+			}
 			return
 		}
 	}

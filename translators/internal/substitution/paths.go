@@ -17,7 +17,8 @@ import (
 // CodeInvalidPath reports a rewrite that Envoy cannot apply as its author expects.
 var CodeInvalidPath = snapshot.Notice.Code("CH-ATTACH-701", "A rewrite can produce an invalid path",
 	`For some requests, the result of a rewrite is empty, lacks its leading slash, or has a second "?". `+
-		"For example, the substitution /user?id=7 turns a request with ?a=1 into /user?id=7?a=1. The route is served.",
+		"For example, the substitution /user?id=7 turns a request with ?a=1 into /user?id=7?a=1. "+
+		"A redirect keeps the old path if its result is empty, and uses a whole URL as a path. The route is served.",
 	"Use the rewrite that the diagnostic shows.")
 
 // WithSlash returns a replacement for the start of a path with a leading slash. It keeps an absolute URL, which a forward proxy expects.
