@@ -281,6 +281,12 @@ func TestIngressNginx(t *testing.T) {
 		c.expect(t, "https", "/ | x-auth: 200", "200", "< strict-transport-security: max-age=31536000; includeSubDomains; preload")
 		c.expect(t, "global-auth", "/", "200")
 	})
+	t.Run("ModSecurity in the ConfigMap", func(t *testing.T) {
+		configure(`"enable-modsecurity": "true", "modsecurity-snippet": "SecAuditLog /dev/stdout"`)
+		testenv.Eventually(t, "a plain Ingress closes", func() bool { return strings.HasPrefix(c.send("defaults", "/app"), "\n503") })
+		c.expect(t, "modsecurity", "/", "200")
+		c.expect(t, "modsecurity", "/off", "200")
+	})
 }
 
 // migrationReport runs chancery check, and returns "INGRESS SEVERITY FIELD" for each diagnostic, by case.

@@ -34,6 +34,11 @@ func (f *FrontEnd) Frame(o *snapshot.Object, v *snapshot.View) *Frame {
 // RegexMaxSize returns the RE2 program size limit that the Module resource sets, or the default.
 func (f *FrontEnd) RegexMaxSize(v *snapshot.View) uint32 { return f.module(v).regexMaxSize }
 
+// HasRouteLogLevels reports whether the platform lets routes reduce the access log.
+func (f *FrontEnd) HasRouteLogLevels(v *snapshot.View) bool {
+	return f.module(v).defaults.logRouteLevels
+}
+
 // Certificate is a certificate and private key that an object of any API refers to.
 type Certificate struct {
 	Secret *ir.Secret

@@ -10,12 +10,13 @@ import (
 // tuning lists the directives that cannot restrict access, each with the annotation that replaces it, or "". ingress-nginx writes
 // those with an annotation into each location, where they override a server snippet.
 var tuning = map[string]string{
-	"server_tokens": "", "access_log": "", "error_log": "", "log_not_found": "", "etag": "",
+	"server_tokens": "", "error_log": "", "log_not_found": "", "etag": "",
 	"gzip": "", "gzip_types": "", "gzip_vary": "", "gzip_proxied": "", "gzip_comp_level": "", "gzip_min_length": "",
 	"sendfile": "", "tcp_nodelay": "", "tcp_nopush": "", "keepalive_timeout": "", "keepalive_requests": "",
 	"client_body_buffer_size": "", "client_header_buffer_size": "", "large_client_header_buffers": "",
 	"client_body_timeout": "", "send_timeout": "", "chunked_transfer_encoding": "",
 
+	"access_log":              "enable-access-log",
 	"client_max_body_size":    "proxy-body-size",
 	"proxy_http_version":      "proxy-http-version",
 	"proxy_buffering":         "proxy-buffering",

@@ -28,6 +28,7 @@ func (l *location) translate() {
 	l.redirectToSlash()
 	l.redirectToHTTPS()
 	l.redirectRoot()
+	l.setLogLevel()
 	l.applyResponses()
 	l.redirect()
 	l.rewrite()
@@ -46,6 +47,18 @@ func (l *location) translate() {
 	}
 	if (l.guarded || l.mayClose()) && l.path.Path != "/" {
 		l.rejectOtherSpellings(match)
+	}
+}
+
+func (l *location) setLogLevel() {
+	const name = "enable-access-log"
+	switch {
+	case l.flag(name, true):
+	case l.target.RouteLogLevels:
+		l.route.LogLevel = "Off"
+	default:
+		l.warn(name, "is ignored, because the installation does not let routes reduce the access log",
+			"the platform can set accessLog.routeLevels in defaults.yaml of the ConfigMap chancery-defaults")
 	}
 }
 

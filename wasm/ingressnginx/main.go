@@ -39,6 +39,7 @@ func translate(t *sdk.Target, out *sdk.Output) error {
 	}
 	own.reportWithoutEffect()
 	own.reportOwnClass()
+	own.checkModSecurity()
 	// Chancery adds these hosts to the result, because the manifest lists them as peer annotations. Reading marks them as applied.
 	own.text("server-alias")
 	own.flag("from-to-www-redirect", false)

@@ -26,10 +26,15 @@ func TestServiceUpstream(t *testing.T) {
 }
 
 func TestUnknownConfigEntry(t *testing.T) {
-	t.Cleanup(func() { settings.Config = nil })
+	t.Cleanup(func() {
+		settings.Config = nil
+		hasGlobalModSecurity = false
+	})
 	for entry, stops := range map[string]bool{
-		"block-cidrs=10.0.0.0/8": true, "block-user-agents=curl": true, "server-snippet=deny all;": true, "enable-modsecurity=true": true,
-		"enable-owasp-modsecurity-crs=yes": true, "global-auth-method=POST": true, "bind-address=10.0.0.1": true, "whitelist-source-ranges=10.0.0.0/8": true,
+		"block-cidrs=10.0.0.0/8": true, "block-user-agents=curl": true, "server-snippet=deny all;": true, "enable-modsecurity=true": false,
+		"enable-owasp-modsecurity-crs=yes": false, "modsecurity-snippet=SecRuleEngine On": true, "modsecurity-snippet=include a.conf": true,
+		"modsecurity-snippet=SecRuleEngine DetectionOnly": false, "modsecurity-snippet=SecRemoteRules a b": true,
+		"global-auth-method=POST": true, "bind-address=10.0.0.1": true, "whitelist-source-ranges=10.0.0.0/8": true,
 		"block-cidrs=": false, "enable-modsecurity=false": false, "global-auth-method=GET": false, "allow-snippet-annotations=true": false,
 		"nginx-status-ipv4-whitelist=127.0.0.1": false, "use-forwarded-headers=true": false, "log-format-upstream=$status": false, "app-root=/app": false,
 	} {

@@ -88,7 +88,7 @@ func (l *location) rewrite() {
 	case err != nil:
 		l.fail(name, err.Error(), "write a path or a URL, with $1 to $9 for the groups of the path")
 	case to.Scheme != "":
-		l.route.RedirectTo(to)
+		redirectByPattern(l.route, to)
 	default:
 		f.RegexRewrite = to.RegexRewrite
 	}
@@ -96,6 +96,9 @@ func (l *location) rewrite() {
 
 // wholePathPattern returns a pattern with the groups of the location's path, which matches the whole path of a request.
 func (l *location) wholePathPattern() string { return "(?i)^(?:" + l.path.Path + ").*" }
+
+// ownHost does not match the start of another variable, such as $hostname.
+var ownHost = regexp.MustCompile(`^\$host\b`)
 
 // parseRewrite translates the target of a rewrite directive. The pattern must match the whole path. The result has a scheme if
 // the target is a URL.
@@ -106,7 +109,7 @@ func parseRewrite(pattern, target string) (sdk.Redirect, error) {
 		return to, err
 	}
 	if scheme, rest, _ := strings.Cut(target, "://"); scheme == "http" || scheme == "https" {
-		rest = strings.TrimPrefix(rest, "$host")
+		rest = ownHost.ReplaceAllString(rest, "")
 		end := strings.IndexAny(rest+"/", "/$")
 		host, port, _ := strings.Cut(rest[:end], ":")
 		number, err := strconv.ParseUint(cmp.Or(port, "0"), 10, 16)

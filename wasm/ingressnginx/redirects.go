@@ -37,7 +37,7 @@ type response struct {
 
 func (a response) applyTo(r *sdk.TargetRoute) {
 	if a.rewrite != nil {
-		r.RedirectTo(*a.rewrite)
+		redirectByPattern(r, *a.rewrite)
 		return
 	}
 	// Envoy's redirect action would keep the request's query, and has no variables.
@@ -48,6 +48,23 @@ func (a response) applyTo(r *sdk.TargetRoute) {
 	if a.url != "" {
 		setHeader(&r.ResponseHeaders, "location", a.url)
 	}
+}
+
+// onlyGroups matches a substitution whose result can be empty.
+var onlyGroups = regexp.MustCompile(`^(\\[1-9])+$`)
+
+// redirectByPattern applies a result of parseRewrite. If its groups are empty, nginx redirects to /, but Envoy keeps the old path.
+// A final "?", which Envoy strips as a query, prevents that. A longer pattern could instead exceed regex_max_size.
+func redirectByPattern(r *sdk.TargetRoute, to sdk.Redirect) {
+	if rewrite := to.RegexRewrite; rewrite != nil && onlyGroups.MatchString(rewrite.Substitution) && sdk.HostHas(abi.FeatureStripQuery) {
+		if !to.StripQuery {
+			// Envoy has rewritten the request to /new??a=1 by then, so its query starts with a question mark.
+			setHeader(&r.ResponseHeaders, "location", "%RESP(location)%"+query)
+		}
+		to.RegexRewrite = &sdk.RegexRewrite{Pattern: rewrite.Pattern, Substitution: rewrite.Substitution + "?"}
+		to.StripQuery = true
+	}
+	r.RedirectTo(to)
 }
 
 func (l *location) redirect() {
@@ -66,7 +83,7 @@ func (l *location) redirect() {
 		if groupReference.MatchString(l.text(name)) && sdk.HostHas(abi.FeatureStripQuery) {
 			answer.rewrite, err = l.redirectWithGroups(l.text(name), status)
 		} else {
-			answer.url, err = headerValue(l.text(name))
+			answer.url, err = locationValue(l.text(name))
 		}
 		if err != nil {
 			l.fail(name, err.Error(), "see docs/reference/ingress-nginx.md for the supported variables")
@@ -89,6 +106,7 @@ func (l *location) redirectWithGroups(target string, status uint32) (*sdk.Redire
 	if keepsScheme {
 		target = "https://" + rest
 	}
+	target, keepsQuery := strings.CutSuffix(target, "$is_args$args")
 	switch {
 	case !l.server.regex:
 		return nil, errors.New(`refers to a group of the path, which needs use-regex: "true"`)
@@ -101,7 +119,7 @@ func (l *location) redirectWithGroups(target string, status uint32) (*sdk.Redire
 	}
 	to, err := parseRewrite(l.wholePathPattern(), target)
 	to.Code = status
-	to.StripQuery = true // Unlike a rewrite, nginx's return directive drops the query.
+	to.StripQuery = !keepsQuery // Unlike a rewrite, nginx's return directive drops the query.
 	if keepsScheme {
 		to.Scheme = ""
 	}
@@ -127,11 +145,17 @@ func (l *location) applyResponses() {
 }
 
 func (l *location) redirectRoot() {
-	if root := l.text("app-root"); len(root) > 1 && root[0] == '/' {
-		url := "%REQ(x-forwarded-proto)%://%REQ(:authority)%" + strings.ReplaceAll(root, "%", "%%")
-		l.addToHost(response{match: &sdk.Match{PathKind: "exact", Path: "/"}, status: 302, url: url})
-	} else if root != "" {
+	root := l.text("app-root")
+	if root == "" {
+		return
+	}
+	switch url, err := locationValue("$scheme://$http_host" + root); {
+	case root == "/", root[0] != '/':
 		l.warn("app-root", "is not a path below /, so it is ignored", "write a path such as /app")
+	case err != nil:
+		l.warn("app-root", err.Error()+", so it is ignored", "see docs/reference/ingress-nginx.md for the supported variables")
+	default:
+		l.addToHost(response{match: &sdk.Match{PathKind: "exact", Path: "/"}, status: 302, url: url})
 	}
 }
 

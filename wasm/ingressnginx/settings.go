@@ -29,6 +29,9 @@ var proxyKeys = []string{"enable-real-ip", "use-forwarded-headers", "use-proxy-p
 // proxyEntries lists the proxyKeys that are turned on.
 var proxyEntries []string
 
+// hasGlobalModSecurity is the ConfigMap's enable-modsecurity, which closes each Ingress that does not override it.
+var hasGlobalModSecurity bool
+
 // configKeys are the supported ConfigMap entries. Most are the default for the annotation with the same name.
 var configKeys = []string{
 	"custom-http-errors", "denylist-source-range", "force-ssl-redirect", "global-auth-response-headers", "global-auth-signin",
@@ -47,6 +50,7 @@ var harmlessKeys = []string{
 	"allow-snippet-annotations", "annotation-value-word-blocklist", "enable-auth-access-log", "global-auth-always-set-cookie",
 	"global-auth-cache-duration", "global-auth-cache-key", "global-auth-request-redirect", "global-auth-signin-redirect-param",
 	"nginx-status-ipv4-whitelist", "nginx-status-ipv6-whitelist", "no-auth-locations", "stream-snippet",
+	"enable-modsecurity", "enable-owasp-modsecurity-crs", // checkModSecurity closes the Ingresses that these two protect.
 }
 
 const inClientSettings = " in client.yaml of the ConfigMap chancery-defaults"
@@ -58,10 +62,13 @@ const behindProxy = "set trustedProxies" + inClientSettings +
 var replacements = map[string]string{
 	"allow-cross-namespace-resources": "list the namespaces of shared Secrets in the setting ingress-secret-namespaces",
 	"allow-snippet-annotations":       "supported snippets are always applied",
+	"enable-modsecurity":              "while it is on, an Ingress closes unless it turns ModSecurity off or sets DetectionOnly",
 	"enable-real-ip":                  behindProxy,
 	"enable-underscores-in-headers":   "these headers pass unless you set headersWithUnderscores" + inClientSettings,
+	"keep-alive-requests":             "set clients.maxRequestsPerConnection in defaults.yaml of the ConfigMap chancery-defaults",
 	"large-client-header-buffers":     "set maxRequestHeadersKB" + inClientSettings,
 	"proxy-real-ip-cidr":              behindProxy,
+	"skip-access-log-urls":            "set accessLog.level in a RoutePolicy, or the annotation enable-access-log",
 	"ssl-ciphers":                     "set ciphers" + inClientSettings,
 	"ssl-protocols":                   "set minTLSVersion" + inClientSettings,
 	"use-forwarded-headers":           behindProxy,
@@ -71,12 +78,14 @@ var replacements = map[string]string{
 
 func configure(text json.RawMessage) error {
 	ignoredEntries, proxyEntries = nil, nil
+	hasGlobalModSecurity = false
 	if text == nil {
 		return nil
 	}
 	if err := json.Unmarshal(text, &settings); err != nil {
 		return err
 	}
+	hasGlobalModSecurity = !isOff(strings.TrimSpace(settings.Config["enable-modsecurity"]))
 	var restricting, unreplaced []string
 	for _, key := range slices.Sorted(maps.Keys(settings.Config)) {
 		if slices.Contains(configKeys, key) {
@@ -112,6 +121,9 @@ func isOff(value string) bool {
 }
 
 func mayRestrictAccess(key, value string) bool {
+	if key == "modsecurity-snippet" { // Its rules reject nothing for an Ingress in DetectionOnly, and no other Ingress with them is served.
+		return mayEnableEngine(value)
+	}
 	isDefault := key == "global-auth-method" && value == "GET"
 	return !isOff(value) && !isDefault && !slices.Contains(harmlessKeys, key) &&
 		slices.ContainsFunc(restrictingWords, func(word string) bool { return strings.Contains(strings.ToLower(key), word) })

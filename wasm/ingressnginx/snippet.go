@@ -138,7 +138,7 @@ func parseResponse(d directive) (a response, err error) {
 		a.status, a.body = uint32(status), strings.Join(d.args[1:], "")
 		a.contentType = d.contentType
 		if slices.Contains([]int{301, 302, 303, 307, 308}, status) {
-			a.url, err = headerValue(a.body)
+			a.url, err = locationValue(a.body)
 			a.body = ""
 		}
 		if status >= 200 && status <= 599 && !strings.Contains(a.body, "$") {

@@ -5,7 +5,12 @@ import (
 	"strings"
 )
 
-const clientAddress = "%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%"
+const (
+	clientAddress = "%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%"
+	// Envoy 1.36 has no command for the query. Chancery's simulator knows exactly these two expressions.
+	query     = "%CEL(request.query)%"
+	queryMark = "%CEL(request.query == '' ? '' : '?')%"
+)
 
 var variableHeaders = map[string]string{
 	"host": ":authority", "http_host": ":authority", "best_http_host": ":authority", "request_uri": ":path",
@@ -21,8 +26,18 @@ func headerOf(variable string) string {
 }
 
 // headerValue translates text with nginx variables to a header value with Envoy's %COMMANDS%.
-func headerValue(text string) (string, error) {
+func headerValue(text string) (string, error) { return commands(text, nil) }
+
+// locationValue is headerValue for the target of a redirect, which can also have the request's query.
+func locationValue(text string) (string, error) {
+	return commands(text, map[string]string{"is_args": queryMark, "args": query, "query_string": query})
+}
+
+func commands(text string, further map[string]string) (string, error) {
 	return expandFunc(strings.ReplaceAll(text, "%", "%%"), func(variable string) (string, bool) {
+		if command, ok := further[variable]; ok {
+			return command, true
+		}
 		if variable == "remote_addr" {
 			return clientAddress, true
 		}

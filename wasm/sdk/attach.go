@@ -50,7 +50,9 @@ type Target struct {
 	// BehindProxy names the module's setting according to which clients connect through a proxy. On a listener that trusts no
 	// proxy, the routes that admit or reject by address then respond with 503. Setting it needs Chancery 0.8.0.
 	BehindProxy string `json:"behindProxy"`
-	Unknown     `json:"-"`
+	// RouteLogLevels reports whether the platform has set accessLog.routeLevels, without which Route.LogLevel has no effect.
+	RouteLogLevels bool `json:"routeLogLevels"`
+	Unknown        `json:"-"`
 
 	input     *Input
 	namespace string

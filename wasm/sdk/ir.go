@@ -32,7 +32,9 @@ type Route struct {
 	Own             bool            `json:"own,omitzero"`
 	Features        []*Feature      `json:"features,omitzero"`
 	Origins         []Origin        `json:"origins,omitzero"`
-	Unknown         `json:"-"`
+	// LogLevel is "Errors" or "Off" to reduce the route's access log. It requires Target.RouteLogLevels.
+	LogLevel string `json:"logLevel,omitzero"`
+	Unknown  `json:"-"`
 }
 
 // Match is the condition of a route. PathKind is "prefix", "exact", "segments" or "regex" (RE2, matching the whole path).

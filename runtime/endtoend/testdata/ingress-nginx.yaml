@@ -547,3 +547,14 @@ unsupported:
   ingresses: [{set-real-ip-from: 10.0.0.0/8}, {PATH: /waf, enable-modsecurity: true}]
   requests: [[/, 200], [/waf, 503], [//waf, 503]]
   report: [0 warning set-real-ip-from, 1 error enable-modsecurity]
+omitted: # The installation has no accessLog.routeLevels.
+  ingresses: [{app-root: /app$cookie_a, enable-access-log: false}]
+  requests: [[/, 200]]
+  report: [0 warning app-root, 0 warning enable-access-log]
+modsecurity:
+  ingresses:
+  - {enable-modsecurity: true, enable-owasp-core-rules: true, modsecurity-snippet: SecRuleEngine DetectionOnly}
+  - {PATH: /on, modsecurity-snippet: "SecRuleEngine DetectionOnly\nInclude /rules.conf"}
+  - {PATH: /off, enable-modsecurity: false}
+  requests: [[/, 200], [/on, 503]]
+  report: [0 warning modsecurity-snippet, 1 error modsecurity-snippet, 2 warning enable-modsecurity]

@@ -24,7 +24,8 @@ type document struct {
 	Applied  []appliedAnnotation `json:"applied,omitempty"`
 	Defaults *ir.RouteDefaults   `json:"defaults,omitempty"`
 	// BehindProxy is only in the output, so that a later module cannot remove it.
-	BehindProxy string `json:"behindProxy,omitempty"`
+	BehindProxy    string `json:"behindProxy,omitempty"`
+	RouteLogLevels bool   `json:"routeLogLevels,omitempty"`
 }
 
 type placedRoute struct {
@@ -74,6 +75,7 @@ func (in *input) covering(r *ir.Route) []binding {
 func (t *translation) input(x *selection) *input {
 	in := &input{document: document{Kind: t.source.GroupKind().String(), Name: t.source.Name}, module: x.Handle, users: map[snapshot.Ref][]binding{}}
 	in.Defaults = t.fragments.Defaults
+	in.RouteLogLevels = t.stage.emissary.HasRouteLogLevels(t.view)
 	in.add(t.source)
 	for _, b := range x.bindings {
 		objects, err := follow(x.Handle, t.view, b.object)

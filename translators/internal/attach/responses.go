@@ -59,7 +59,8 @@ func (a *attachedRoute) applyLogLevel() {
 		}
 	}
 	isClosed := r.Direct != nil && r.Direct.Reason == ir.ReasonInvalidPolicy
-	if level == nil || *level == "All" || isClosed {
+	hasOwnLevel := r.LogLevel != "" // from a Wasm module
+	if level == nil || *level == "All" || isClosed || hasOwnLevel {
 		return
 	}
 	r.LogLevel = *level
