@@ -7,6 +7,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 const tenantMapping = "---\n{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: m, namespace: shop}, " +
@@ -33,7 +34,14 @@ func TestTenantUsesSharedPackagesWithItsOwnRights(t *testing.T) {
 		"index":                  {`seen := object.keys(data.chancery.index.services)`, `deny contains sprintf("sees %v.", [l.seen]) if true`, false, `sees {"shop/own"}.`},
 		"value of the platform":  {`prefix := data.private.prefix`, isPrefix, true, "data.private.prefix is always undefined for tenant shop"},
 		"unused platform value":  {"prefix := \"/other/\"\nother := data.private.prefix", isPrefix, true, ""},
-		"function outside":       {`prefix := data.private.same("/other/")`, isPrefix, false, "package chancery.lib.l does not compile for tenant shop"},
+		"function outside":       {`prefix := data.private.same("/other/")`, isPrefix, false, "rule chancery.lib.l.prefix does not compile for tenant shop"},
+		"unused call outside":    {"prefix := \"/other/\"\nf(x) := data.private.same(x)", isPrefix, true, ""},
+		"call through a sibling": {"f(x) := data.private.same(x)\nprefix := f(\"/other/\")", isPrefix, false, "rule chancery.lib.l.f does not"},
+		"unused shared package":  {"prefix := \"/other/\"\nother := data.chancery.lib.unused.value", isPrefix, true, ""},
+		"sibling in a head":      {"key := \"a\"\nall[key].b := \"/m/\"\nprefix := all.a.b", isPrefix, false, "bad prefix"},
+		"several definitions":    {"default prefix := \"\"\nother := 1\nprefix := \"/m/\" if other == 1", isPrefix, false, "bad prefix"},
+		"computed rule name":     {`prefix := "/m/"`, `deny contains "bad prefix" if input.object.spec.prefix == l[_]`, false, "bad prefix"},
+		"METADATA":               {"# METADATA\n# title: a\nother := 1\n# METADATA\n# title: /m/\nprefix := rego.metadata.rule().title", isPrefix, false, "bad prefix"},
 		"package with an error":  {`prefix := missing(1)`, isPrefix, false, "cannot evaluate"},
 		"package without syntax": {`prefix := := 1`, isPrefix, false, "cannot evaluate"},
 	} {
@@ -139,5 +147,34 @@ func TestTenantInputsFitTheMatchedKinds(t *testing.T) {
 		if p.Broken != nil || p.Inputs.Routes != want.Routes || p.Inputs.Hosts != want.Hosts {
 			t.Errorf("%s: got the inputs %+v and the error %v, want %+v", kinds, p.Inputs, p.Broken, want)
 		}
+	}
+}
+
+func TestTenantPolicyDependsOnlyOnTheSharedRulesThatItReaches(t *testing.T) {
+	t.Parallel()
+	const header = "# METADATA\n# title: shared\npackage chancery.lib.l\n"
+	table := "table := [" + strings.Repeat("1, ", 3000) + "1]\n"
+	reader := shopMappingPolicy("p", "import data.chancery.lib.l\n"+`deny contains "bad prefix" if input.object.spec.prefix == l.prefix`)
+	caller := shopMappingPolicy("q", `deny contains "no" if data.chancery.lib.l.f(1)`)
+	for name, c := range map[string]struct{ lib, otherFile, broken string }{
+		"a call outside":            {"f(x) := data.private.same(x)\nprefix := \"/m/\"", "", "shop/q"},
+		"an error for everyone":     {"prefix := \"/m/\"\nf(x) := missing(x)", "", "shop/q"},
+		"two errors":                {"f(x) := missing(x)\nprefix := missing(1)", "", "shop/p shop/q"},
+		"an error in another file":  {"prefix := own", "own := \"/m/\"\nf(x) := missing(x)", "shop/q"},
+		"a small rule with a table": {table + "prefix := \"/m/\" if count([table]) > 0\nf(x) := x", "", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a := admitter(rules("l.rego", header+c.lib, "m.rego", "package chancery.lib.l\n"+c.otherFile, "private.rego", "package private\nsame(x) := x"))
+			_, found := a.Admit(snapshotOf(t, twoTenants+tenantMapping+reader+caller))
+			var broken []string
+			for _, p := range a.Policies() {
+				if p.Broken != nil {
+					broken = append(broken, p.ID)
+				}
+			}
+			testenv.Equal(t, "broken policies", strings.Join(broken, " "), c.broken)
+			testenv.Equal(t, "the reader denies", strings.Contains(lines(found), "bad prefix"), !strings.Contains(c.broken, "shop/p"))
+		})
 	}
 }

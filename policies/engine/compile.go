@@ -208,7 +208,7 @@ func (p *regoPackage) addModules(modules map[string]*ast.Module, set *ast.Schema
 		if needsSchemas && p.annotate(parsed, set) {
 			needsSchemas = false
 		}
-		modules[m.File] = parsed
+		addModule(modules, m.File, parsed)
 	}
 	if !needsSchemas {
 		return
@@ -289,6 +289,10 @@ func (u *compileUnit) attributeError(e *ast.Error) (snapshot.Diagnostic, *regoPa
 		p := u.packages[name]
 		for _, m := range p.modules {
 			if m.File != e.Location.File {
+				continue
+			}
+			// A broken part is not compiled, and an error in the imports must go to one that is.
+			if m.whole != nil && (p.broken != nil || !m.covers(m.position(e.Location))) {
 				continue
 			}
 			code, message, help := explainError(e)

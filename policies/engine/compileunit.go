@@ -74,6 +74,9 @@ func (b *builder) compileWithFallback(u *compileUnit) {
 	sizes := u.expansion()
 	for _, name := range u.packageNames() {
 		p := u.packages[name]
+		if u.isImported(name) { // The platform's unit has checked it, against the size of its whole package.
+			continue
+		}
 		if m, at, message := sizes.findOversized(p); message != "" && p.broken == nil {
 			d := m.diagnostic(codeTooBig, at, message, "avoid nesting repeated copies of a value")
 			p.broken = &d
@@ -96,6 +99,9 @@ func (b *builder) compileWithFallback(u *compileUnit) {
 	}
 
 	for _, p := range u.packages {
+		if u.isImported(p.name) {
+			continue
+		}
 		all := u.closure(p)
 		p.digest = digest(all)
 		p.readsOtherRoutes = slices.ContainsFunc(all, (*module).readsOtherRoutes)
@@ -235,6 +241,6 @@ func digest(mods []*module) string {
 		sums = append(sums, hex.EncodeToString(m.digest[:]))
 	}
 	slices.Sort(sums)
-	sum := sha256.Sum256([]byte(strings.Join(sums, "\n")))
+	sum := sha256.Sum256([]byte(strings.Join(slices.Compact(sums), "\n"))) // The parts of a file share its digest.
 	return hex.EncodeToString(sum[:])
 }

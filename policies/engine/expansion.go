@@ -25,11 +25,11 @@ type expansion struct {
 
 func (u *compileUnit) expansion() *expansion {
 	x := &expansion{rules: map[string][]*ast.Rule{}, moduleOf: map[*ast.Rule]*module{}, sizes: map[string]int{}}
-	for name, p := range u.packages {
+	for _, p := range u.packages {
 		for _, m := range p.modules {
 			for _, r := range m.parsed.Rules {
 				x.moduleOf[r] = m
-				key := name + "." + headName(r)
+				key := dotted(m.parsed.Package.Path) + "." + headName(r)
 				x.rules[key] = append(x.rules[key], r)
 			}
 		}
@@ -78,7 +78,8 @@ func capped(n int) int { return min(n, maxSize) }
 
 // ruleSize returns the size of the largest term in a rule.
 func (x *expansion) ruleSize(r *ast.Rule) int {
-	s := &sizeScope{expansion: x, pkg: x.moduleOf[r].pkg, vars: map[ast.Var]int{}, aliases: map[ast.Var]ast.Ref{}}
+	pkg := dotted(x.moduleOf[r].parsed.Package.Path) // module.pkg of an imported rule includes the rule's name.
+	s := &sizeScope{expansion: x, pkg: pkg, vars: map[ast.Var]int{}, aliases: map[ast.Var]ast.Ref{}}
 	for _, i := range x.moduleOf[r].parsed.Imports {
 		if to, ok := i.Path.Value.(ast.Ref); ok && to[0].Equal(ast.InputRootDocument) {
 			s.vars[i.Name()] = s.inputSize(to)

@@ -87,6 +87,8 @@ type module struct {
 	dynamicRef *ast.Location
 	// compileSteps is set for a tenant's module.
 	compileSteps int64
+	// whole is set in a result of regoPackage.parts, to the Rego module with all rules.
+	whole *module
 }
 
 // position converts an OPA location to a position in the source file.

@@ -56,7 +56,7 @@ func (u *compileUnit) withPrints() *ast.Compiler {
 		for _, p := range u.packages {
 			for _, m := range p.modules {
 				if p.broken == nil {
-					modules[m.File] = cmp.Or(p.instrumented[m], m.parsed)
+					addModule(modules, m.File, cmp.Or(p.instrumented[m], m.parsed))
 				}
 			}
 		}

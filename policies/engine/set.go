@@ -161,6 +161,8 @@ type builder struct {
 	library map[string]string
 	// compileSteps is the cost of each tenant's modules so far.
 	compileSteps map[string]int64
+	// sharedRules caches the result of splitLibraries.
+	sharedRules map[string]*regoPackage
 	// advisory is set while the modules of policies that are not enforced are added.
 	advisory bool
 }

@@ -33,7 +33,7 @@ type stopFinder struct {
 func newStopFinder(t *tracer, u *compileUnit, p *Policy) *stopFinder {
 	f := &stopFinder{tracer: t, modules: map[string]*module{}}
 	for _, m := range u.closure(u.packages[p.compiledAs]) {
-		f.modules[m.File] = m
+		f.modules[m.File] = cmp.Or(m.whole, m)
 	}
 	return f
 }

@@ -10,10 +10,13 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
-// This file gives a tenant the platform's packages below chancery.lib. They are compiled into the tenant's unit, so they read data
+// This file gives a tenant the platform's rules below chancery.lib. They are compiled into the tenant's unit, so they read data
 // with the tenant's rights. Their Rego modules have no compileSteps, so they are outside the tenant's limit.
+//
+// In that unit, the rules with one name form a regoPackage of their own, such as chancery.lib.limits.longest. Dependencies and
+// errors are tracked by package, so a rule that a Policy does not reach has no effect on it.
 
-// isImported reports whether a package of the unit is a copy of the platform's.
+// isImported reports whether a package of the unit is a copy of the platform's rules.
 func (u *compileUnit) isImported(name string) bool {
 	return u.tenant != "" && strings.HasPrefix(name, libRoot)
 }
@@ -55,11 +58,93 @@ func usedDataRefs(m *ast.Module) (paths []string) {
 	return slices.Compact(paths)
 }
 
-// importLibraries adds the packages that a tenant's rules refer to, directly or not. The platform's unit must be compiled.
+// splitLibraries returns the rules below chancery.lib as packages, by their path. The platform's unit must be compiled.
+func splitLibraries(platform *compileUnit) map[string]*regoPackage {
+	split := map[string]*regoPackage{}
+	for name, p := range platform.packages {
+		if !strings.HasPrefix(name, libRoot) {
+			continue
+		}
+		for _, part := range p.parts() {
+			if split[part.pkg] == nil {
+				split[part.pkg] = &regoPackage{name: part.pkg}
+			}
+			rules := split[part.pkg]
+			rules.modules = append(rules.modules, part)
+			// Only the first oversized rule of a package is reported, so the others are not safe to compile.
+			if p.broken != nil && (p.broken.Code == codeTooBig || part.covers(p.broken.Position)) {
+				rules.broken = p.broken
+			}
+		}
+	}
+	return split
+}
+
+// parts returns a copy of each Rego module for each of its rule names, with only those rules.
+func (p *regoPackage) parts() (parts []*module) {
+	paths := map[ast.Var]string{}
+	for _, m := range p.modules {
+		byName := map[ast.Var][]*ast.Rule{}
+		for _, r := range m.parsed.Rules {
+			name := headOf(r.Head.Ref())
+			byName[name] = append(byName[name], r)
+		}
+		for name, rules := range byName {
+			parsed := *m.parsed
+			parsed.Rules = rules
+			paths[name] = p.name + "." + string(name)
+			parts = append(parts, &module{Module: m.Module, parsed: &parsed, pkg: paths[name], digest: m.digest, whole: m})
+		}
+	}
+	for _, part := range parts {
+		part.collectDataRefs()
+		addSibling := func(v ast.Var) bool {
+			if path := paths[v]; path != "" && path != part.pkg {
+				part.usedRefs = append(part.usedRefs, path)
+			}
+			return false
+		}
+		for _, r := range part.parsed.Rules {
+			ast.WalkVars(r, addSibling)
+			ast.WalkVars(r.Head.Ref(), addSibling) // as in limits[tier].seconds := 5
+		}
+		part.usedRefs = slices.Compact(slices.Sorted(slices.Values(part.usedRefs)))
+		part.dataRefs = part.usedRefs // The imports belong to the whole file.
+	}
+	return parts
+}
+
+// covers reports whether a position is in the file of a part, and not in one of the other rules.
+func (m *module) covers(at snapshot.Position) bool {
+	row := 0 // It stays 0 for the package line and the imports.
+	for _, r := range m.whole.parsed.Rules {
+		if m.Line+r.Location.Row <= at.Line {
+			row = r.Location.Row
+		}
+	}
+	isInOwnRule := slices.ContainsFunc(m.parsed.Rules, func(r *ast.Rule) bool { return r.Location.Row == row })
+	return m.position(nil).File == at.File && (row == 0 || isInOwnRule)
+}
+
+// addModule adds a Rego module to the input of OPA's compiler. The parts of one file are joined again, because they share METADATA.
+func addModule(modules map[string]*ast.Module, file string, m *ast.Module) {
+	if other := modules[file]; other != nil {
+		joined := *m
+		joined.Rules = slices.Concat(other.Rules, m.Rules)
+		slices.SortFunc(joined.Rules, func(a, b *ast.Rule) int { return a.Location.Compare(b.Location) })
+		m = &joined
+	}
+	modules[file] = m
+}
+
+// importLibraries adds the shared rules that a tenant's rules refer to, directly or not. The platform's unit must be compiled.
 func (b *builder) importLibraries(u *compileUnit) {
 	platform := b.set.units[""]
 	if u.tenant == "" || platform == nil {
 		return
+	}
+	if b.sharedRules == nil {
+		b.sharedRules = splitLibraries(platform)
 	}
 	var pending []*module
 	for name, p := range u.packages {
@@ -69,8 +154,8 @@ func (b *builder) importLibraries(u *compileUnit) {
 	for len(pending) > 0 {
 		m := pending[0]
 		pending = pending[1:]
-		for name, p := range platform.packages {
-			if u.isImported(name) && u.packages[name] == nil && m.usesPackage(name) {
+		for name, p := range b.sharedRules {
+			if u.packages[name] == nil && m.usesPackage(name) {
 				u.packages[name] = &regoPackage{name: name, modules: slices.Clone(p.modules), broken: p.broken}
 				pending = append(pending, p.modules...)
 			}
@@ -78,7 +163,7 @@ func (b *builder) importLibraries(u *compileUnit) {
 	}
 }
 
-// compileAndReport compiles a unit. An error in an imported package goes to the tenant's Policies that use it, because the
+// compileAndReport compiles a unit. An error in an imported rule goes to the tenant's Policies that use it, because the
 // platform's file can be valid, as when it calls a function outside chancery.lib.
 func (b *builder) compileAndReport(u *compileUnit) {
 	diags := u.compile()
@@ -94,7 +179,7 @@ func (b *builder) compileAndReport(u *compileUnit) {
 		}
 		for _, m := range u.closure(p) {
 			if u.isImported(m.pkg) && b.failsOnlyForTenant(u, m.pkg) {
-				message := fmt.Sprintf("package %s does not compile for tenant %s: %s", m.pkg, u.tenant, u.packages[m.pkg].broken.Message)
+				message := fmt.Sprintf("rule %s does not compile for tenant %s: %s", m.pkg, u.tenant, u.packages[m.pkg].broken.Message)
 				b.report(p.modules[0].packageError(codeForeignReference, message, "ask the platform team to move the code that it needs to chancery.lib"))
 			}
 		}
@@ -102,7 +187,7 @@ func (b *builder) compileAndReport(u *compileUnit) {
 }
 
 func (b *builder) failsOnlyForTenant(u *compileUnit, name string) bool {
-	return u.packages[name].broken != nil && b.set.units[""].packages[name].broken == nil
+	return u.packages[name].broken != nil && b.sharedRules[name].broken == nil
 }
 
 // hiddenData warns about the rules of a tenant's package that use shared code which reads the platform's data.

@@ -110,8 +110,9 @@ func (b *builder) brokenDependency(u *compileUnit, p *regoPackage) *snapshot.Dia
 			causes = append(causes, other.broken)
 		}
 		for _, missing := range b.unloaded {
-			isReachable := u.tenant == "" || u.isImported(missing.Package)
-			if isReachable && m.refersTo(missing.Package) {
+			platformNeedsIt := u.tenant == "" && m.refersTo(missing.Package)
+			tenantNeedsIt := u.isImported(missing.Package) && m.usesPackage(missing.Package)
+			if platformNeedsIt || tenantNeedsIt {
 				causes = append(causes, missing.Broken)
 			}
 		}
