@@ -1,6 +1,9 @@
 package api
 
 import (
+	"bytes"
+	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -85,5 +88,30 @@ func (r *reader) recoverListNames(text []byte, meta *metadata) {
 			meta.Annotations = map[string]string{}
 		}
 		meta.Annotations[key], _ = jsonobject.Text(value) // A value of another type names no list, which admits no client.
+	}
+}
+
+// memberName matches the names of JSON members at any depth, but not those inside a string.
+var memberName = regexp.MustCompile(`"([^"\\]+)"\s*:`)
+
+// warnAboutMisplacedLists reports a key for address lists that has no effect, because it is below an unknown field of the metadata,
+// or lacks Chancery's domain. Call it after copyMetadata.
+func (r *reader) warnAboutMisplacedLists(text []byte) {
+	isPolicy := r.object.GroupKind() == v1alpha1.KindRoutePolicy
+	isRouteWithKey := bytes.Contains(text, []byte(`allow-lists"`)) && r.object.IsRoute()
+	if !isPolicy && !isRouteWithKey {
+		return
+	}
+	if field, _ := AllowListsOf(r.object); field != "" {
+		return
+	}
+	for _, m := range memberName.FindAllSubmatch(text, -1) {
+		key := string(m[1])
+		lacksDomain := plain(strings.TrimPrefix(key, snapshot.EmissaryGroup+"/")) == "allowlists"
+		if lacksDomain || MeansAllowLists(key) {
+			help := "name the lists in a RoutePolicy, with the key " + v1alpha1.AnnotationAllowLists + " directly below metadata.annotations"
+			r.warn(codeUnknownField, "metadata", fmt.Sprintf("%q has no effect here, so it restricts no client", key), help)
+			return
+		}
 	}
 }

@@ -182,6 +182,7 @@ func (r *reader) readHeader(doc []byte) bool {
 		r.recoverPolicyNames(metaText, meta)
 		r.recoverListNames(metaText, meta)
 		r.copyMetadata(meta)
+		r.warnAboutMisplacedLists(metaText)
 	} else { // decoding may have stopped before these
 		meta.Name, _ = jsonobject.Text(member(metaText, "name"))
 		meta.Namespace, _ = jsonobject.Text(member(metaText, "namespace"))
