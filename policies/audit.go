@@ -75,7 +75,7 @@ func (a *Admitter) Violations(r snapshot.Ref, policy string) (out []Violation) {
 	}
 	add(e.results, nil)
 	for _, route := range cmp.Or(a.guardrails.decisionOn(e.object), &routeDecision{}).evaluations {
-		add(route.answer.Results, route.JSON)
+		add(a.state.withoutUnchecked(&route, route.answer).Results, route.JSON)
 	}
 	return out
 }

@@ -44,7 +44,8 @@ func (a *Admitter) decideByHost(d *routeDecision, index int, whole objectDecisio
 			a.counts.Routes.Add(1)
 			d.reads = append(d.reads, answer.Reads...)
 		}
-		return a.state.enforceRoute(d.object, d.routes, text, withTenantAnswer(answer, ofTenant), now)
+		answer = a.state.withoutUnchecked(&d.evaluations[index], withTenantAnswer(answer, ofTenant))
+		return a.state.enforceRoute(d.object, d.routes, text, answer, now)
 	}}
 	s.own = s.decide(nil)
 	if s.own.denied {

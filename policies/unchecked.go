@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -45,17 +46,40 @@ func (a *Admitter) Unchecked() map[string]map[snapshot.Ref]string {
 			continue
 		}
 		i := slices.IndexFunc(d.evaluations, func(e evaluation) bool { return e.ErrorResponse != nil })
-		if i < 0 {
-			continue
-		}
+		lacksLists := slices.ContainsFunc(d.evaluations, func(e evaluation) bool { return a.state.lacksLists(&e) })
 		for _, p := range slices.Concat(d.routes.platform, d.routes.tenant) {
+			var reason string
+			switch {
+			case i >= 0:
+				reason = describeErrorResponse(d.evaluations[i].ErrorResponse)
+			case lacksLists && slices.ContainsFunc(p.Rules, readsAllowedRanges):
+				reason = "the route's allowed ranges are unknown, because the input lacks its named address lists"
+			default:
+				continue
+			}
 			if reasons[p.ID] == nil {
 				reasons[p.ID] = map[snapshot.Ref]string{}
 			}
-			reasons[p.ID][ref] = describeErrorResponse(d.evaluations[i].ErrorResponse)
+			reasons[p.ID][ref] = reason
 		}
 	}
 	return reasons
+}
+
+// lacksLists reports whether a route's allowed ranges are unknown. Only a command can lack address lists that the cluster has.
+func (ps *policyState) lacksLists(e *evaluation) bool {
+	isCommand := ps.point == api.PointCLI || ps.point == api.PointAudit
+	return isCommand && e.AwaitsLists
+}
+
+func readsAllowedRanges(r *engine.Rule) bool { return r.Reads("route.ip_rules.allow") }
+
+// withoutUnchecked returns an answer for the route without the results that depend on unknown ranges.
+func (ps *policyState) withoutUnchecked(e *evaluation, answer engine.Answer) engine.Answer {
+	if ps.lacksLists(e) {
+		answer.Results = slices.DeleteFunc(slices.Clone(answer.Results), func(r engine.Result) bool { return readsAllowedRanges(r.Rule) })
+	}
+	return answer
 }
 
 func describeErrorResponse(r *ir.DirectResponse) string {

@@ -3,6 +3,10 @@ package policies_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/chancery-gateway/chancery/policies"
+	"github.com/chancery-gateway/chancery/policies/api"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestUncheckedRoutes(t *testing.T) {
@@ -67,6 +71,39 @@ func TestUncheckedRoutes(t *testing.T) {
 			if (got == "") != (c.reason == "") || !strings.Contains(got, c.reason) {
 				t.Errorf("the reason is %q, want %q; diagnostics:\n%s", got, c.reason, lines(r.Diagnostics))
 			}
+		})
+	}
+}
+
+func TestCommandsSkipOnlyThePlaceholderOfMissingLists(t *testing.T) {
+	t.Parallel()
+	const target = "targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: x}]"
+	const lists, public = ", annotations: {chancery.dev/allow-lists: office}", ", ipAllow: [192.0.2.0/24]"
+	own := func(name, spec string) string { return doc(ownV1, "RoutePolicy", "shop/"+name, target+spec) }
+	supply := rules("t.rego", "package chancery.route.t\nwarn contains sprintf(\"sees %s\", [r]) if some r in input.route.ip_rules.allow",
+		"u.rego", "package chancery.route.u\nwarn contains \"another rule\" if input.route.served")
+	for name, c := range map[string]struct {
+		point          api.Point
+		policies, seen string
+	}{
+		"check":                   {api.PointCLI, own("a"+lists, ""), ""},
+		"audit":                   {api.PointAudit, own("a"+lists, ""), ""},
+		"gateway":                 {api.PointCompile, own("a"+lists, ""), "0.0.0.0/32"},
+		"a written range":         {api.PointCLI, own("a"+lists, public), "192.0.2.0/24"},
+		"a later written range":   {api.PointCLI, own("a"+lists, "") + own("b", public), "192.0.2.0/24"},
+		"a written range before":  {api.PointCLI, own("a", public) + own("b"+lists, ""), "192.0.2.0/24"},
+		"the written placeholder": {api.PointCLI, own("a", ", ipAllow: [0.0.0.0/32]"), "0.0.0.0/32"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a := policies.New(policies.Options{Point: c.point, Supply: func() *policies.Supply { return supply }})
+			route := gatewayRoute("HTTPRoute", "shop/x", "http", "rules: [{backendRefs: [{name: web, port: 80}]}]")
+			found := lines(compiler(a).Compile(snapshotOf(t, platform()+route+c.policies)).Diagnostics)
+			isSkipped := c.seen == ""
+			testenv.Equal(t, "a result in "+found, strings.Contains(found, "sees "+c.seen), !isSkipped)
+			testenv.Equal(t, "the reader skips it", len(a.Unchecked()["t"]) == 1, isSkipped)
+			testenv.Equal(t, "the other rule runs", strings.Contains(found, "another rule"), true)
+			testenv.Equal(t, "skipped by the other policy", len(a.Unchecked()["u"]), 0)
 		})
 	}
 }

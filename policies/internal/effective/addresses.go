@@ -24,6 +24,10 @@ func ipRules(all []*ir.AddressRules, proxied bool) (out IPRules) {
 		case len(both) > 0:
 			allowed, out.Allow = both, sortedSet(cidrs(both))
 		case len(rules.Allow) > 0:
+			if isOnlyPlaceholder(out.Allow) { // Rules must see the written ranges, whichever list comes first.
+				allowed = own
+				out.Allow = cidrs(own)
+			}
 			out.Deny = append(out.Deny, out.Allow...) // an empty Allow would mean every client
 		}
 	}
@@ -38,6 +42,8 @@ func withoutPlaceholder(allow []ir.AddressRange) []ir.AddressRange {
 	}
 	return others
 }
+
+func isOnlyPlaceholder(allow []string) bool { return len(allow) == 1 && allow[0] == "0.0.0.0/32" }
 
 // intersect returns the ranges of the clients that can pass both allow lists.
 func intersect(first, second []ir.AddressRange, proxied bool) []ir.AddressRange {

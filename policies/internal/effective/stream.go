@@ -73,7 +73,7 @@ func (b *builder) streamRoute(chain *ir.FilterChain, share float64) builtRoute {
 			r.Backends[i].TLS = true
 		}
 	}
-	b.guards(r.Route, chain, nil, false)
+	b.guards(&r, chain, nil, false)
 	return r
 }
 
