@@ -32,7 +32,8 @@ var (
 		"Correct the module or its Translator. \"chancery status\" shows every stage.")
 	codeMissing = snapshot.Closed.Code("CH-EXTEND-008", "A required Wasm module has no usable version",
 		"The Wasm module is configured but is still loading or failed to load, so the routes that it may guard fail closed. A new "+
-			"process stays unready. If you add the Wasm module to a running gateway, new routes and routes whose guards change return 503 "+
+			"process stays unready, unless its state directory shows that the previous one served without the Wasm module. "+
+			"If you add the Wasm module to a running gateway, new routes and routes whose guards change return 503 "+
 			"in its granted namespaces, and the other routes keep serving. If you also remove another required Wasm module before it "+
 			"loads, all routes in those namespaces return 503. A Wasm module of the phase attach also counts as not loaded while Chancery "+
 			"may not list a kind in its targetRefs.",

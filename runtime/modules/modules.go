@@ -136,8 +136,11 @@ func New(o Options) (*Modules, error) {
 // Host returns the host, for status queries and rollbacks.
 func (m *Modules) Host() *wasm.Host { return m.host }
 
-// Close stops the retry timer and closes the host.
+// Close stores the baseline, stops the retry timer and closes the host.
 func (m *Modules) Close() {
+	if base := m.baseline.Load(); base != nil {
+		m.storeBaseline(base.Used) // A required module may be added before the next start.
+	}
 	m.mu.Lock()
 	if m.retry != nil {
 		m.retry.Stop()

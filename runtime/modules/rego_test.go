@@ -78,6 +78,18 @@ func startRego(t *testing.T, state string, keys *trust.Root) regoProcess {
 // deliver returns the first compile of regoSite with the input, or nil if the snapshot is withheld.
 func (p regoProcess) deliver(input string) (r *translators.Result) {
 	p.source.forward(p.t.Context(), snapshotOf(p.t, regoSite+input), func(s *snapshot.Snapshot) { r = p.compiler.Compile(s) })
+	if r == nil && p.source.delivered != nil {
+		return p.awaitRego()
+	}
+	return r
+}
+
+// awaitRego returns the compile of a snapshot that waits for a new Translator.
+func (p regoProcess) awaitRego() (r *translators.Result) {
+	for r == nil {
+		<-p.Changed()
+		p.source.forward(p.t.Context(), nil, func(s *snapshot.Snapshot) { r = p.compiler.Compile(s) })
+	}
 	return r
 }
 

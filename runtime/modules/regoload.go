@@ -1,8 +1,10 @@
 package modules
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -21,7 +23,7 @@ var codeNoChange = snapshot.Notice.Code("CH-EXTEND-040", "A Rego translator chan
 	"Check that grant.namespaces and attach.annotations select your objects. "+
 		"Then compare the rules with their input, which `chancery module run FILE --from PATH --format input` prints.")
 
-// regoWait bounds how long a snapshot waits for its new Rego translators. Endpoints are not updated during that time.
+// regoWait bounds how long a snapshot waits for its new Rego translators. Its endpoints do not wait.
 const regoWait = time.Minute
 
 // RegoSpec returns the spec of a Translator with source.rego. isRego is false for any other object.
@@ -41,28 +43,59 @@ func TryRego(spec wasm.Spec, requiresSignatures bool) (*wasm.Trial, error) {
 	return wasm.TryRego(spec, compileRego, requiresSignatures)
 }
 
-// takeWithRego is Take, but returns only when each new Rego translator is live, held or rejected. Until then, compiles use the
-// modules from before, because the snapshot may also delete the Translator that a new one replaces.
-func (m *Modules) takeWithRego(ctx context.Context, s *snapshot.Snapshot) (changed bool) {
-	before := m.host.Acquire()
-	defer before.Release()
-	m.holdSet(before)
-	changed = m.Take(s)
-	if changed {
-		ctx, cancel := context.WithTimeout(ctx, regoWait)
-		defer cancel()
-		if m.host.SettleNewRego(ctx) != nil {
-			m.options.Log.Warn("a new Rego translator is still loading", "waited", regoWait)
-		}
-	}
-	m.holdSet(nil)
-	return changed
+// isLoadingRego reports whether a new Rego translator is not yet live, held or rejected.
+func (m *Modules) isLoadingRego(ctx context.Context) bool {
+	expired, cancel := context.WithCancel(ctx)
+	cancel()
+	return m.host.SettleNewRego(expired) != nil
 }
 
-func (m *Modules) holdSet(set *wasm.Set) {
+// hold makes compiles use the current modules until release. A snapshot that waits for a new Translator may also delete the one
+// that it replaces.
+func (m *Modules) hold() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.held = set
+	if m.held == nil {
+		m.held = m.host.Acquire()
+	}
+}
+
+func (m *Modules) release() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.held != nil {
+		m.held.Release()
+		m.held = nil
+	}
+}
+
+// withEndpoints returns s with the endpoints of a newer snapshot. It leaves out those of a changed or deleted Service, because
+// its ports may no longer match, and its routes may move to another backend.
+func withEndpoints(s, newer *snapshot.Snapshot) (_ *snapshot.Snapshot, changed bool) {
+	var put []*snapshot.Object
+	var removed []snapshot.Ref
+	for _, c := range newer.Changes(s) {
+		o := cmp.Or(c.New, c.Old)
+		switch kind := o.GroupKind(); {
+		case kind != snapshot.KindEndpointSlice && kind != snapshot.KindEndpoints:
+		case !reflect.DeepEqual(serviceOf(s, o), serviceOf(newer, o)):
+		case c.New == nil:
+			removed = append(removed, o.Ref)
+		default:
+			put = append(put, o)
+		}
+	}
+	return s.Advance(put, removed, s.Findings())
+}
+
+// serviceOf returns the spec of the Service that an object has the endpoints of, or nil.
+func serviceOf(s *snapshot.Snapshot, endpoints *snapshot.Object) any {
+	if slice, ok := endpoints.Spec.(*snapshot.EndpointSlice); ok { // The record of a Pod's address has that kind too.
+		if service := s.Get(snapshot.KindService, endpoints.Namespace, slice.Service); service != nil {
+			return service.Spec
+		}
+	}
+	return nil
 }
 
 // acquire returns the modules for a compile, which must release them.

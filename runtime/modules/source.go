@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -43,6 +44,7 @@ const (
 // change. If s is a Watcher, it also watches the kinds that the modules read.
 //
 // The first snapshot is withheld, which keeps the process unready, until every required module is live.
+// The exception is a module that the previous process served without.
 func (m *Modules) Extend(s Source) Source {
 	watcher, _ := s.(Watcher)
 	if watcher != nil {
@@ -56,10 +58,14 @@ type extendedSource struct {
 	modules *Modules
 	watcher Watcher // nil for a source that has every kind anyway
 
+	// regoWaits counts the snapshots that wait for new Rego translators.
+	regoWaits atomic.Int32
+
 	// mu guards the fields below, and serializes the deliveries of the source's goroutine and of Run's.
-	mu           sync.Mutex
-	last         *snapshot.Snapshot
-	watchedKinds []snapshot.GroupKind
+	mu sync.Mutex
+	// last is the source's newest snapshot, and delivered the last one that was passed on.
+	last, delivered *snapshot.Snapshot
+	watchedKinds    []snapshot.GroupKind
 	// lacksKinds is set while last predates the listing of a watched kind.
 	lacksKinds bool
 	// listDeadline bounds the wait of a running process for new kinds.
@@ -71,6 +77,7 @@ type extendedSource struct {
 // Run runs the source until ctx ends.
 func (e *extendedSource) Run(ctx context.Context, deliver func(*snapshot.Snapshot)) error {
 	ctx, cancel := context.WithCancel(ctx)
+	defer e.modules.release()
 	var group sync.WaitGroup
 	defer group.Wait()
 	defer cancel()
@@ -97,6 +104,10 @@ func (e *extendedSource) forward(ctx context.Context, s *snapshot.Snapshot, deli
 	if e.last == nil {
 		return
 	}
+	awaitsRego := e.regoWaits.Load() > 0
+	if !awaitsRego {
+		e.modules.release()
+	}
 	more := e.updateWatchedKinds()
 	// The source reports a kind as listed just before it delivers the objects, so only a new snapshot can end the wait.
 	if s != nil || more {
@@ -107,7 +118,7 @@ func (e *extendedSource) forward(ctx context.Context, s *snapshot.Snapshot, deli
 	}
 	isStarting := !e.modules.started.Load()
 	if isStarting {
-		if missing := e.modules.missing(); len(missing) > 0 {
+		if missing := e.modules.missing(); len(missing) > 0 && !e.modules.resumeWithout(missing) {
 			e.logWaiting(missing)
 			return
 		}
@@ -117,28 +128,64 @@ func (e *extendedSource) forward(ctx context.Context, s *snapshot.Snapshot, deli
 		e.listDeadline = time.Now().Add(loadWait)
 		time.AfterFunc(loadWait, e.modules.wake)
 	}
+	if awaitsRego {
+		if next, changed := withEndpoints(e.delivered, e.last); changed {
+			e.delivered = next
+			deliver(next)
+		}
+		return
+	}
 	mayWait := isStarting || time.Now().Before(e.listDeadline)
 	if mayWait && len(e.watchedKinds) > 0 && e.lacksKinds {
 		e.modules.options.Log.Info("waiting for the objects that Wasm modules read", "kinds", e.watchedKinds)
 		return
 	}
 	e.modules.started.Store(true)
+	e.delivered = e.last
 	deliver(e.last)
 }
 
-// applySnapshot applies the snapshot's Translators and gives new modules time to load.
+// applySnapshot applies the snapshot's Translators and gives new modules time to load. A running process waits for Rego
+// translators in the background, so that it still receives endpoints.
 func (e *extendedSource) applySnapshot(ctx context.Context, s *snapshot.Snapshot) {
-	wait, before := loadWait, e.modules.missing()
-	isFirst, changed := e.last == nil, e.modules.takeWithRego(ctx, s)
-	if e.last = s; isFirst {
+	m := e.modules
+	isFirst := e.last == nil
+	missingBefore := len(m.missing())
+	e.last = s
+	m.hold()
+	changed := m.Take(s)
+	switch {
+	case !changed && !isFirst:
+	case e.delivered != nil && m.isLoadingRego(ctx):
+		e.regoWaits.Add(1)
+		go func() {
+			m.awaitNew(ctx, missingBefore, false)
+			e.regoWaits.Add(-1)
+			m.wake()
+		}()
+	default:
+		m.awaitNew(ctx, missingBefore, isFirst)
+	}
+}
+
+// awaitNew waits for the new Rego translators. For the first snapshot, or if more required modules are missing than before, it then
+// waits for all modules.
+func (m *Modules) awaitNew(ctx context.Context, missingBefore int, isFirst bool) {
+	regoCtx, cancel := context.WithTimeout(ctx, regoWait)
+	defer cancel()
+	if errors.Is(m.host.SettleNewRego(regoCtx), context.DeadlineExceeded) {
+		m.options.Log.Warn("a new Rego translator is still loading", "waited", regoWait)
+	}
+	wait := loadWait
+	if isFirst {
 		wait = firstWait
-	} else if !changed || len(e.modules.missing()) <= len(before) {
+	} else if len(m.missing()) <= missingBefore {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, wait)
+	ctx, cancel = context.WithTimeout(ctx, wait)
 	defer cancel()
-	if errors.Is(e.modules.Settle(ctx), context.DeadlineExceeded) {
-		e.modules.options.Log.Warn("Wasm modules are still loading", "waited", wait)
+	if errors.Is(m.Settle(ctx), context.DeadlineExceeded) {
+		m.options.Log.Warn("Wasm modules are still loading", "waited", wait)
 	}
 }
 

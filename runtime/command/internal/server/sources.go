@@ -32,7 +32,8 @@ func (srv *process) sourceStages(o *gateway.Options) []sourceStage {
 			return installation.Of(srv.Settings).Filter(s), nil
 		}},
 		// Before the stages that hide the cluster's watcher. Waits 30 seconds for optional Wasm modules, and without limit for
-		// required ones. Then waits for the kinds that they read, as long as the cluster source does.
+		// required ones that the previous process did not serve without. Then waits for the kinds that they read, as long as the
+		// cluster source does.
 		{name: "wasm-modules", needsWatcher: readsCluster, wrap: func(s gateway.Source) (gateway.Source, error) {
 			return srv.modules.Extend(s), nil
 		}},

@@ -5,6 +5,7 @@ package fallback
 import (
 	"cmp"
 	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"slices"
 
@@ -19,20 +20,32 @@ type Rejection struct {
 	Affects func([]ir.Origin) bool
 	// Previous is the last program without the failure, or nil. A route with the same guards there counts as a previous version.
 	Previous *ir.Program
+	// Stored stands for Previous if that is nil, as after a restart.
+	Stored Exposures
+}
+
+// Exposures identifies the routes and TCP filter chains of a program, each with its guards.
+type Exposures map[string]bool
+
+// ExposuresOf returns the exposures of a program.
+func ExposuresOf(p *ir.Program) Exposures {
+	served := Exposures{}
+	closeWhere(new(ir.Rewriter[struct{}]), p, func(e exposure) bool {
+		served[e.key()] = true
+		return false
+	})
+	return served
 }
 
 // Apply returns p with the fallback for each affected route and chain, and the origins of those that it closed.
 // Unchanged nodes keep their pointers between calls with the same w.
 func (r Rejection) Apply(w *ir.Rewriter[struct{}], p *ir.Program) (_ *ir.Program, closed [][]ir.Origin) {
-	served := map[[sha256.Size]byte]bool{}
+	served := r.Stored
 	if r.Previous != nil {
-		closeWhere(new(ir.Rewriter[struct{}]), r.Previous, func(e exposure) bool {
-			served[e.id] = true
-			return false
-		})
+		served = ExposuresOf(r.Previous)
 	}
 	p = closeWhere(w, p, func(e exposure) bool {
-		closes := r.Affects(e.origins) && r.Class.Fallback(served[e.id]) == snapshot.FailClosed
+		closes := r.Affects(e.origins) && r.Class.Fallback(served[e.key()]) == snapshot.FailClosed
 		if closes {
 			closed = append(closed, e.origins)
 		}
@@ -47,6 +60,8 @@ type exposure struct {
 	id      [sha256.Size]byte
 	origins []ir.Origin
 }
+
+func (e exposure) key() string { return hex.EncodeToString(e.id[:]) }
 
 func newExposure(origins []ir.Origin, identity ...any) exposure {
 	text, _ := json.Marshal(identity) // The IR is plain data.
