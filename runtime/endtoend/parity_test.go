@@ -35,7 +35,7 @@ import (
 // parityObjects are added to every input: a Mapping that a policy denies, one that only Envoy rejects, and a Page from which the
 // Wasm module makes another such Mapping.
 var parityObjects = join(homePage,
-	object("Mapping", "denied", `hostname: "*", prefix: /denied/, service: web`),
+	object("Mapping", "unwanted", `hostname: "*", prefix: /denied/, service: web`),
 	object("Mapping", "rejected", `hostname: "*", prefix: /rejected/, service: web, add_request_headers: {x: {value: "`+rejectedByEnvoy+`"}}`))
 
 // restrictsOtherObjects matches the golden cases that could also reject or change parityObjects.
@@ -45,6 +45,20 @@ var restrictsOtherObjects = regexp.MustCompile(`kind: (Policy|Tenant|Translator)
 var usualParityCases = map[string][]string{
 	"newest": {"gateway-mistakes", "gateway-shares", "routepolicy-access-log-not-allowed", "two-claims"},
 	"oldest": {"fallback-no-rate-limit-server", "ingress-tls", "routepolicy-optional-guards"},
+}
+
+// parityCasesOf selects the inputs for one Envoy version. Each takes seconds, so only `make soak` runs them all, and divides the
+// unnamed ones between the versions.
+func parityCasesOf(version string, all []string) []string {
+	usual := append([]string{"corpus"}, usualParityCases[version]...)
+	soak := slices.Clone(usual)
+	for i, name := range all {
+		isOwn := (i%2 == 0) == (version == "newest")
+		if isOwn && !slices.Contains(usual, name) {
+			soak = append(soak, name)
+		}
+	}
+	return testenv.Effort(usual, usual, soak)
 }
 
 type diagnostic struct {
@@ -158,7 +172,7 @@ func TestEntryPointsAgree(t *testing.T) {
 	cluster := kubetest.Dedicated(t)
 	t.Setenv("KUBECONFIG", kubetest.Kubeconfig(t, cluster.Config()))
 	policies, permissive, modules := t.TempDir(), t.TempDir(), t.TempDir()
-	writeTo(t, policies, "rule.yaml", regoPolicy("admission", `input.object.metadata.name == "denied"`, ""))
+	writeTo(t, policies, "rule.yaml", regoPolicy("admission", `input.object.metadata.name == "unwanted"`, ""))
 	writeTo(t, permissive, "rule.yaml", regoPolicy("admission", `input.object.metadata.name == ""`, ""))
 	module := writeTo(t, modules, "m.wasm", string(generatorModule("Mapping", `{"hostname":"*","prefix":"/made/","service":"web","add_request_headers":{"x":{"value":"`+rejectedByEnvoy+`"}}}`).Bytes()))
 	names, inputs := parityInputs(t)
@@ -167,8 +181,7 @@ func TestEntryPointsAgree(t *testing.T) {
 		envoy = writeTo(t, t.TempDir(), "envoy", "#!/bin/sh\ncase \"$*\" in *--log-format-escaped*) exec sleep 3600;; esac\nexec '"+envoy+"' \"$@\"\n")
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
-			usual := append([]string{"corpus"}, usualParityCases[version]...)
-			for _, name := range testenv.Effort(usual, usual, names) { // Each takes seconds, so only `make soak` runs them all.
+			for _, name := range parityCasesOf(version, names) {
 				t.Run(name, func(t *testing.T) {
 					ports := porttest.Free(t, 4)
 					p := &parity{t: t, dir: t.TempDir(), health: fmt.Sprint("127.0.0.1:", ports[0]), webhook: fmt.Sprint("127.0.0.1:", ports[3])}
@@ -182,7 +195,7 @@ func TestEntryPointsAgree(t *testing.T) {
 					out, errs := p.run("check", p.dir, "--format", "json")
 					p.want, p.assuming = withoutPreviewNotes(t, out)
 					lacksModuleError := name == "corpus" && len(p.errorCodes("Page/app/home")) != 1
-					denials := len(p.errorCodes("Mapping/app/denied"))
+					denials := len(p.errorCodes("Mapping/app/unwanted"))
 					hasOtherDenials := denials > 1 && !p.restricted
 					if denials == 0 || hasOtherDenials || lacksModuleError {
 						t.Fatalf("check reports\n%s%s", out, errs)
@@ -226,6 +239,9 @@ func (p *parity) errorCodes(object string) (codes []string) {
 
 var printedError = regexp.MustCompile(`(?s)(?:^|[ \n])error: .*? \[(CH-[A-Z]+-\d+)\]\n`)
 
+// resolvedError matches an error that only the input without the Wasm module has.
+var resolvedError = regexp.MustCompile(`(?m)^resolved: .*`)
+
 func (p *parity) expectPrinted(command, text string, want []string) {
 	var got []string
 	for _, m := range printedError.FindAllStringSubmatch(text, -1) {
@@ -255,11 +271,13 @@ func (p *parity) commands(permissive, policies, module string) {
 	_, errs := p.run("diff", manifests{"ns": "{apiVersion: v1, kind: Namespace, metadata: {name: empty}}"}.file(p.t), p.dir)
 	p.expectPrinted("diff", errs, p.errorCodes(""))
 	_, errs = p.run("module run", module, "--from", p.dir, "--modules", "")
-	p.expectPrinted("module run", errs, p.errorCodes("Page/app/home"))
-	if len(p.errorCodes("Mapping/app/denied")) > 1 {
-		return // The case's own rules deny it on both sides.
+	p.expectPrinted("module run", resolvedError.ReplaceAllString(errs, ""), p.errorCodes("Page/app/home"))
+	out, errs = p.run("policy diff", permissive, policies, "--from", p.dir)
+	deniesOnlyIt := strings.Count(out, "-> denied") == 1 && strings.Contains(out, "Mapping/app/unwanted: admitted -> denied")
+	if p.restricted { // The case's own rules can already warn about the Mapping, or deny it.
+		deniesOnlyIt = strings.Count(out, "new: error rule: denied") == 1 && strings.Contains(out, "Mapping/app/unwanted: ")
 	}
-	if out, errs := p.run("policy diff", permissive, policies, "--from", p.dir); strings.Count(out, "-> denied") != 1 || !strings.Contains(out, "Mapping/app/denied: admitted -> denied") {
+	if !deniesOnlyIt {
 		p.t.Errorf("policy diff: %s%s", out, errs)
 	}
 }
