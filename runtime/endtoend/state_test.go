@@ -232,6 +232,7 @@ func plainStatus(port int, path string) int {
 }
 
 func TestReleasedStateLoadsFully(t *testing.T) {
+	testenv.Integration(t)
 	envoy := testenv.Envoy(t)
 	forReleasesSince(t, 1, func(t *testing.T, release releasedVersion) {
 		s := copyReleasedState(t, release)
