@@ -186,6 +186,7 @@ func TestEntryPointsAgree(t *testing.T) {
 					ports := porttest.Free(t, 4)
 					p := &parity{t: t, dir: t.TempDir(), health: fmt.Sprint("127.0.0.1:", ports[0]), webhook: fmt.Sprint("127.0.0.1:", ports[3])}
 					p.restricted = restrictsOtherObjects.MatchString(inputs[name]["input.yaml"])
+					p.servesDenied = strings.Contains(inputs[name]["input.yaml"], "onDeny: report")
 					for file, content := range inputs[name].with("parity.yaml", parityObjects) {
 						writeTo(t, p.dir, file, content)
 					}
@@ -220,6 +221,8 @@ type parity struct {
 	assuming []string
 	// restricted is set if the input matches restrictsOtherObjects.
 	restricted bool
+	// servesDenied is set if a Policy has onDeny: report. A server then only warns about its denials.
+	servesDenied bool
 }
 
 func (p *parity) run(name string, args ...string) (stdout, stderr string) {
@@ -257,6 +260,13 @@ func (p *parity) expect(command string, got []diagnostic) {
 		lacksService := slices.Contains(missingServiceCodes, d.Code) && slices.Contains(p.assuming, d.about())
 		return lacksService && !slices.Contains(p.want, d)
 	})
+	for i, d := range got {
+		d.Severity = "error"
+		if p.servesDenied && d.Code == "CH-POLICY-040" && slices.Contains(p.want, d) {
+			got[i] = d
+		}
+	}
+	got = sortedDiagnostics(got)
 	if !slices.Equal(got, p.want) {
 		p.t.Errorf("%s also reports %v\nand lacks %v", command, difference(got, p.want), difference(p.want, got))
 	}
