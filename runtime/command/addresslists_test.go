@@ -109,7 +109,9 @@ func TestIPRulesOmitThePlaceholderBesideOtherRanges(t *testing.T) {
 	rule := yamlObject("chancery.dev/v1alpha1", "Policy", "name: show",
 		`spec: {rego: "package chancery.route.show\nwarn contains concat(\" \", array.concat(input.route.ip_rules.allow, [\"end\"])) if true"}`)
 	enterRepository(t, "site.yaml", listsSite+rule+adminPolicy("clients", "office", "ipAllow: [0.0.0.0/32]"), "lists.yaml", officeList)
-	expectCommand(t, "", "check site.yaml", 0, ": 0.0.0.0/32 end")
+	if out := expectCommand(t, "", "check site.yaml", 0, "CH-ATTACH-071"); strings.Contains(out, "0.0.0.0/32 end") {
+		t.Errorf("the rule has a result for the missing list in\n%s", out)
+	}
 	expectCommand(t, "", "check site.yaml lists.yaml", 0, ": 10.1.0.0/16 end")
 }
 
