@@ -3,7 +3,6 @@ package runtime_test
 import (
 	"os/exec"
 	"regexp"
-	"strings"
 	"testing"
 )
 
@@ -13,13 +12,17 @@ const smallPackage = module + "/runtime/quarantine"
 // maxFunctions leaves room for new code, but not for a B-tree, which adds over 100 functions.
 const maxFunctions = 450
 
-// textSymbol matches the functions in the output of `go tool nm`, and captures a generic one's name without its type arguments.
-var textSymbol = regexp.MustCompile(`(?m)^\s*[0-9a-f]+ [Tt] ([^\[\n]+)`)
+// textSymbol matches the functions in the compiler's listing, and captures a generic one's name without its type arguments.
+var textSymbol = regexp.MustCompile(`(?m)^([^\s\[]+).* STEXT `)
 
 func TestSmallPackageCompilesFewFunctions(t *testing.T) {
 	t.Parallel()
-	archive := goOutput(t, "list", "-export", "-f", "{{.Export}}", smallPackage)
-	functions := textSymbol.FindAllStringSubmatch(goOutput(t, "tool", "nm", strings.TrimSpace(archive)), -1)
+	// `go tool nm` would list the archive too, but Go takes half a minute to build that tool.
+	listing, err := exec.Command("go", "build", "-gcflags=-S", smallPackage).CombinedOutput()
+	if err != nil {
+		t.Fatalf("go build: %v\n%s", err, listing)
+	}
+	functions := textSymbol.FindAllStringSubmatch(string(listing), -1)
 	if len(functions) == 0 {
 		t.Fatalf("the archive of %s has no functions", smallPackage)
 	}
@@ -36,15 +39,4 @@ func TestSmallPackageCompilesFewFunctions(t *testing.T) {
 			t.Logf("%4d %s", count, name)
 		}
 	}
-}
-
-func goOutput(t *testing.T, args ...string) string {
-	t.Helper()
-	cmd := exec.Command("go", args...)
-	cmd.Stderr = t.Output()
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("%s: %v", cmd, err)
-	}
-	return string(out)
 }
