@@ -103,6 +103,16 @@ func TestClosedPathFollowsRegexesOfItsHost(t *testing.T) {
 	}
 }
 
+func TestClosedExactPathLeavesAnEqualPrefixOpen(t *testing.T) {
+	for path, below := range map[string]string{"/app": "/app/x", "/": "/x"} {
+		closed := manifestOf("Ingress", "closed, annotations: {"+nginx+"auth-type: basic}", ingressRule("chancery", "a.test", path, "web"))
+		r := newScenario(t, ingressBase+strings.Replace(closed, "Prefix", "Exact", 1)+
+			manifestOf("Ingress", "open", ingressRule("chancery", "a.test", path, "web"))+
+			manifestOf("Ingress", "peer, annotations: {"+nginx+"use-regex: 'true'}", ingressRule("chancery", "a.test", "/old", "web"))).last
+		expectRoutes(t, r, "a.test"+path+" => 503", "a.test"+below+" => web.app:80")
+	}
+}
+
 func TestNginxAnnotationsWarn(t *testing.T) {
 	for name, value := range map[string]string{"proxy-read-timeout": "300", "no-such-name": "x", "enable-modsecurity": "false", "auth-url": "", "auth-tls-verify-client": "off", "canary": "false"} {
 		r := newScenario(t, ingressBase+manifestOf("Ingress", fmt.Sprintf("shop, annotations: {%s: %q}", nginx+name, value), ingressRule("chancery", "a.test", "/", "web"))).last

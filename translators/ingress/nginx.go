@@ -221,6 +221,11 @@ func (l *translation) closeOtherSpellings(host string, p *networking.HTTPIngress
 	if literal[0].Route.Match.PathKind != ir.PathPrefix && l.isRegexHost(l.o.Namespace, host) {
 		prefix := &emissary.Derived{Name: d.Name + "-prefix", At: d.At, OneLabel: d.OneLabel, Except: d.Except, Status: d.Status}
 		l.route(host, prefix, &api.MappingSpec{Prefix: cmp.Or(p.Path, "/")}, &p.Backend, d.At+".backend")
+		// An open Prefix path /admin keeps its requests, because nginx prefers its longer location /admin/. A shortened key comes next.
+		for _, r := range l.out.Routes[first+len(literal):] {
+			r.Group += "\x00spellings"
+			r.Order = r.Order[:len(r.Order)-1]
+		}
 	}
 	for _, r := range l.out.Routes[first:] {
 		r.Route.Match.IgnoreCase = true
