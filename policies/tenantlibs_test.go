@@ -42,6 +42,7 @@ func TestTenantUsesSharedPackagesWithItsOwnRights(t *testing.T) {
 		"several definitions":    {"default prefix := \"\"\nother := 1\nprefix := \"/m/\" if other == 1", isPrefix, false, "bad prefix"},
 		"computed rule name":     {`prefix := "/m/"`, `deny contains "bad prefix" if input.object.spec.prefix == l[_]`, false, "bad prefix"},
 		"METADATA":               {"# METADATA\n# title: a\nother := 1\n# METADATA\n# title: /m/\nprefix := rego.metadata.rule().title", isPrefix, false, "bad prefix"},
+		"package without rules":  {"", `deny contains "empty" if count(l) == 0`, false, "empty"},
 		"package with an error":  {`prefix := missing(1)`, isPrefix, false, "cannot evaluate"},
 		"package without syntax": {`prefix := := 1`, isPrefix, false, "cannot evaluate"},
 	} {
@@ -161,6 +162,7 @@ func TestTenantPolicyDependsOnlyOnTheSharedRulesThatItReaches(t *testing.T) {
 		"an error for everyone":     {"prefix := \"/m/\"\nf(x) := missing(x)", "", "shop/q"},
 		"two errors":                {"f(x) := missing(x)\nprefix := missing(1)", "", "shop/p shop/q"},
 		"an error in another file":  {"prefix := own", "own := \"/m/\"\nf(x) := missing(x)", "shop/q"},
+		"METADATA of another file":  {"other := 1", "f(x) := x\nprefix := \"/m/\" if rego.metadata.chain()[_].annotations.title == \"shared\"", ""},
 		"a small rule with a table": {table + "prefix := \"/m/\" if count([table]) > 0\nf(x) := x", "", ""},
 	} {
 		t.Run(name, func(t *testing.T) {

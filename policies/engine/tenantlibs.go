@@ -95,6 +95,12 @@ func (p *regoPackage) parts() (parts []*module) {
 			paths[name] = p.name + "." + string(name)
 			parts = append(parts, &module{Module: m.Module, parsed: &parsed, pkg: paths[name], digest: m.digest, whole: m})
 		}
+		// This part has the package's own name, so it comes with each of the package's rules.
+		if len(byName) == 0 || slices.ContainsFunc(m.parsed.Annotations, describesPackage) {
+			header := *m.parsed
+			header.Rules = nil
+			parts = append(parts, &module{Module: m.Module, parsed: &header, pkg: p.name, digest: m.digest, whole: m})
+		}
 	}
 	for _, part := range parts {
 		part.collectDataRefs()
@@ -112,6 +118,10 @@ func (p *regoPackage) parts() (parts []*module) {
 		part.dataRefs = part.usedRefs // The imports belong to the whole file.
 	}
 	return parts
+}
+
+func describesPackage(a *ast.Annotations) bool {
+	return a.Scope == "package" || a.Scope == "subpackages"
 }
 
 // covers reports whether a position is in the file of a part, and not in one of the other rules.
@@ -178,7 +188,7 @@ func (b *builder) compileAndReport(u *compileUnit) {
 			continue
 		}
 		for _, m := range u.closure(p) {
-			if u.isImported(m.pkg) && b.failsOnlyForTenant(u, m.pkg) {
+			if u.isImported(m.pkg) && b.failsOnlyForTenant(u, m) {
 				message := fmt.Sprintf("rule %s does not compile for tenant %s: %s", m.pkg, u.tenant, u.packages[m.pkg].broken.Message)
 				b.report(p.modules[0].packageError(codeForeignReference, message, "ask the platform team to move the code that it needs to chancery.lib"))
 			}
@@ -186,8 +196,8 @@ func (b *builder) compileAndReport(u *compileUnit) {
 	}
 }
 
-func (b *builder) failsOnlyForTenant(u *compileUnit, name string) bool {
-	return u.packages[name].broken != nil && b.sharedRules[name].broken == nil
+func (b *builder) failsOnlyForTenant(u *compileUnit, part *module) bool {
+	return u.packages[part.pkg].broken != nil && b.set.units[""].packages[part.whole.pkg].broken == nil
 }
 
 // hiddenData warns about the rules of a tenant's package that use shared code which reads the platform's data.
