@@ -63,7 +63,8 @@ func (m *Modules) storeBaseline(used []string) {
 	m.baseline.Store(next)
 }
 
-// resumeWithout restores the baseline if the previous process served without all of the missing modules, and reports whether it did.
+// resumeWithout restores the baseline if the previous process served without all of the missing modules, and with none that is gone.
+// It reports whether it did.
 func (m *Modules) resumeWithout(missing []string) bool {
 	if !m.isDurable() {
 		return false
@@ -78,6 +79,11 @@ func (m *Modules) resumeWithout(missing []string) bool {
 	accepted := m.host.Accepted()
 	set := m.host.Acquire()
 	defer set.Release()
+	// If a missing module may have replaced one that is gone, all routes of its namespaces would close.
+	isGone := func(name string) bool { return !slices.Contains(set.Required(), name) }
+	if slices.ContainsFunc(stored.Used, isGone) {
+		return false
+	}
 	for _, name := range missing {
 		// The file misses a module that went live just before a crash, or under a release that does not write it.
 		_, wasAccepted := accepted[name]

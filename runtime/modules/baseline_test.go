@@ -88,6 +88,17 @@ func TestRestartWaitsForAModuleThatWasLive(t *testing.T) {
 	}
 }
 
+func TestRestartWaitsForAModuleThatMayReplaceALiveOne(t *testing.T) {
+	t.Parallel()
+	state := t.TempDir()
+	p := startRego(t, state, nil)
+	p.expectClosed(regoTranslator("live", "", bufferGrant, bufferFor("web", 1001)))
+	p.Close()
+	if r := startRego(t, state, nil).settled(brokenRego); r != nil {
+		t.Errorf("the stored configuration is replaced by one that closes %v", closedRoutes(r))
+	}
+}
+
 func TestOnlyEndpointsPassWhileANewRegoTranslatorLoads(t *testing.T) {
 	t.Parallel()
 	slice := func(service, address string) string {
