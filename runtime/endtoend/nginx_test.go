@@ -286,6 +286,10 @@ func TestIngressNginx(t *testing.T) {
 		testenv.Eventually(t, "a plain Ingress closes", func() bool { return strings.HasPrefix(c.send("defaults", "/app"), "\n503") })
 		c.expect(t, "modsecurity", "/", "200")
 		c.expect(t, "modsecurity", "/off", "200")
+		got := migrationReport(t, append(flags, "--state-dir", g.state, g.dir))["modsecurity"]
+		if slices.Contains(got, "2 warning enable-modsecurity") || !slices.Contains(got, "0 warning modsecurity-snippet") {
+			t.Errorf("chancery check reports %q, want no advice to remove the annotation that keeps /off open", got)
+		}
 	})
 }
 

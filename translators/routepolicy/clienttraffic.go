@@ -19,8 +19,9 @@ import (
 
 var (
 	codeClientValidation = snapshot.Notice.Code("CH-ATTACH-021", "Another gateway's client certificate validation is not applied",
-		"An Envoy Gateway ClientTrafficPolicy in a file requires client certificates on a Gateway that Chancery serves. Chancery accepts clients without one, or with one from another CA.",
-		"Set spec.tls.frontend of the Gateway before you move traffic.")
+		"An Envoy Gateway ClientTrafficPolicy in a file requires client certificates on a Gateway that Chancery serves. Chancery accepts clients without one, with one from another CA, or with other names.",
+		"Set spec.tls.frontend of the Gateway before you move traffic. That field checks no names, so for subjectAltNames, "+
+			"use the Wasm module for Envoy Gateway or the client setting listeners.NAME.clientValidation instead.")
 	codeLostDefaults = snapshot.Notice.Code("CH-ATTACH-112", "Envoy Gateway's defaults end with its class",
 		"A ClientTrafficPolicy applies to a Gateway of Chancery's class, and leaves slashes or underscores unset. Envoy Gateway merges slashes, "+
 			"redirects escaped slashes and rejects headers with underscores by default. Chancery's class forwards all three unchanged.",
@@ -179,6 +180,10 @@ func (f *FrontEnd) clientTrafficPolicy(o *snapshot.Object, v *snapshot.View) (wa
 	if !policy.requiresCertificate {
 		return nil
 	}
+	help := "set spec.tls.frontend.default.validation of the Gateway before you move traffic"
+	if policy.names != nil { // That field would admit every certificate of the CA.
+		help = "load the Wasm module for Envoy Gateway, or use the client setting listeners.NAME.clientValidation, which has subjectAltNames"
+	}
 	var targets []snapshot.Ref
 	for _, t := range policy.targets {
 		targets = append(targets, t.Target)
@@ -190,8 +195,7 @@ func (f *FrontEnd) clientTrafficPolicy(o *snapshot.Object, v *snapshot.View) (wa
 			continue
 		}
 		warnings = append(warnings, o.About(snapshot.Warning, codeClientValidation, "spec.tls.clientValidation",
-			fmt.Sprintf("Chancery does not apply this policy, so %s accepts clients without a certificate", ref),
-			"set spec.tls.frontend.default.validation of the Gateway before you move traffic"))
+			fmt.Sprintf("Chancery does not apply this policy, so %s accepts clients without a certificate", ref), help))
 	}
 	return warnings
 }

@@ -223,8 +223,8 @@ func (p *clientPolicy) otherClients(l gatewayListener) (warnings []snapshot.Diag
 	cas, names := l.requiredCertificate()
 	if len(cas) > 0 && len(p.names) > 0 && !p.admitsAll(names) {
 		message := fmt.Sprintf("listener %s of %s admits certificates with names that the policy does not list", l.Name, l.parent)
-		const help = "spec.tls.frontend checks no names, so remove it; " +
-			"in hand-written client settings, list them in listeners.NAME.clientValidation.subjectAltNames"
+		const help = "list them in the client setting listeners.NAME.clientValidation.subjectAltNames; " +
+			"if the Gateway has spec.tls.frontend, remove it, because it checks no names"
 		warnings = append(warnings, p.About(snapshot.Warning, codeClientValidation, "spec.tls.clientValidation.subjectAltNames", message, help))
 	}
 	for _, ref := range cas {

@@ -1,6 +1,9 @@
 package main
 
-import "regexp"
+import (
+	"regexp"
+	"strconv"
+)
 
 var (
 	continuedLine = regexp.MustCompile(`\\[ \t]*\r?\n\s*`)
@@ -18,6 +21,11 @@ func onlyDetects(snippet string) bool {
 	return detectionOnly.MatchString(continuedLine.ReplaceAllString(snippet, "")) && !mayEnableEngine(snippet)
 }
 
+func isFalse(text string) bool {
+	on, err := strconv.ParseBool(text)
+	return err == nil && !on
+}
+
 // checkModSecurity accepts a ModSecurity that rejects nothing. Any other stays unread, so Chancery closes the Ingress for its annotations.
 func (in *ingress) checkModSecurity() {
 	const enable, snippet = "enable-modsecurity", "modsecurity-snippet"
@@ -27,8 +35,13 @@ func (in *ingress) checkModSecurity() {
 		for _, name := range []string{enable, snippet, "enable-owasp-core-rules", "modsecurity-transaction-id"} {
 			in.text(name)
 		}
-		in.warn(snippet, "only detects attacks, so the Ingress is served without ModSecurity and its audit log",
-			"remove the ModSecurity annotations")
+		help := "remove the ModSecurity annotations"
+		if hasGlobalModSecurity { // Without them, the Ingress would close.
+			help = `replace the ModSecurity annotations with enable-modsecurity: "false"`
+		}
+		in.warn(snippet, "only detects attacks, so the Ingress is served without ModSecurity and its audit log", help)
+	case hasGlobalModSecurity && isFalse(in.values[enable]):
+		in.text(enable) // It keeps the Ingress open, so it must not be reported as unapplied.
 	case inheritsFirewall:
 		in.fail(enable, "is on in the Wasm module's config, and ModSecurity is not supported",
 			`if the Ingress needs no firewall, set this annotation to "false"`)
