@@ -39,6 +39,10 @@ var (
 		"Resolve the conflict with the owner of the other object, or use another hostname, match or port.")
 	codeJoined = snapshot.Notice.Code("CH-POLICY-071", "Object merged with another object",
 		"A merge policy merged the fields of this object into another object.", "No action is needed if the merge is intended. `chancery policy explain` shows the source of each field.")
+	codeUnknownRanges = snapshot.Notice.Code("CH-POLICY-075", "Policy is skipped without address lists",
+		"A rule that reads input.route.ip_rules.allow, directly or through other rules, fires on a route whose named address lists "+
+			"the command lacks. The result may come from the placeholder 0.0.0.0/32, so it does not count. The gateway can still deny the route.",
+		"Pass the Policy with the address lists in --with.")
 	codeOverruled = snapshot.Notice.Code("CH-POLICY-074", "Merge policy is overruled",
 		"Two merge policies have different results for the same claims. The higher priority comes first, and then the lower ID. "+
 			"For Defaults, a later policy only adds the numbers that no earlier one names.",

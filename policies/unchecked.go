@@ -82,6 +82,17 @@ func (ps *policyState) withoutUnchecked(e *evaluation, answer engine.Answer) eng
 	return answer
 }
 
+// reportUnchecked warns about each policy from which withoutUnchecked takes a result, which may be a real violation.
+func (ps *policyState) reportUnchecked(o *snapshot.Object, e *evaluation) (warnings []snapshot.Diagnostic) {
+	for _, r := range e.answer.Results {
+		if ps.lacksLists(e) && readsAllowedRanges(r.Rule) {
+			message := fmt.Sprintf("policy %s is skipped, because it reads the route's allowed ranges, and its address lists are missing", r.Policy.ID)
+			warnings = append(warnings, o.About(snapshot.Warning, codeUnknownRanges, "", message, codeUnknownRanges.Cure))
+		}
+	}
+	return warnings
+}
+
 func describeErrorResponse(r *ir.DirectResponse) string {
 	return fmt.Sprintf("Chancery responds with status %d (%s) in place of one of the route's rules", r.Status, r.Reason)
 }

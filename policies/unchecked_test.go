@@ -102,6 +102,7 @@ func TestCommandsSkipOnlyThePlaceholderOfMissingLists(t *testing.T) {
 			isSkipped := c.seen == ""
 			testenv.Equal(t, "a result in "+found, strings.Contains(found, "sees "+c.seen), !isSkipped)
 			testenv.Equal(t, "the reader skips it", len(a.Unchecked()["t"]) == 1, isSkipped)
+			testenv.Equal(t, "warnings in "+found, strings.Count(found, "policy t is skipped") == 1, isSkipped)
 			testenv.Equal(t, "the other rule runs", strings.Contains(found, "another rule"), true)
 			testenv.Equal(t, "skipped by the other policy", len(a.Unchecked()["u"]), 0)
 		})
