@@ -44,10 +44,13 @@ func Start(t testing.TB, datacenter string) *Agent {
 func (a *Agent) Restart() {
 	a.t.Helper()
 	path := kubetest.Program(a.t, "consul", "consul-1.14.11")
+	// The streaming backend of this version can miss an instance that is registered while a blocking query starts.
+	const withoutStreaming = "use_streaming_backend = false"
 	var output func() []byte
 	a.kill, output = kubetest.Background(a.t, path, "agent", "-dev", "-bind", "127.0.0.1", "-client", "127.0.0.1", "-node", "test", "-datacenter", a.Datacenter,
 		"-http-port", strconv.Itoa(a.port[0]), "-server-port", strconv.Itoa(a.port[1]), "-serf-lan-port", strconv.Itoa(a.port[2]),
-		"-serf-wan-port", strconv.Itoa(a.port[3]), "-dns-port", "-1", "-grpc-port", "-1", "-grpc-tls-port", "-1", "-log-level", "error")
+		"-serf-wan-port", strconv.Itoa(a.port[3]), "-dns-port", "-1", "-grpc-port", "-1", "-grpc-tls-port", "-1", "-log-level", "error",
+		"-hcl", withoutStreaming)
 	for deadline := time.Now().Add(5 * time.Minute); ; time.Sleep(50 * time.Millisecond) {
 		if nodes, _, err := a.Catalog().Nodes(nil); err == nil && len(nodes) > 0 {
 			return
