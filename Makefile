@@ -61,7 +61,7 @@ suite = mkdir -p out && $(prefer_downloaded_envoy) && GO="$(GO)" $(GO) run ./.ci
 	-skip-raced=$(SKIP_RACED) -packages '$(LINT_PACKAGES)' $(1) \
 	-json -vet=off -p $(JOBS) -timeout 60m $(2) $(TESTFLAGS) | tee out/$@.json | $(GO) run ./.ci/tally
 # The compiler, the linker and the tests spend much of their time on garbage collection by default.
-test-integration race: export GOGC ?= 300
+test-integration race soak: export GOGC ?= 300
 # One compiler runs on each core, and the limit is for each of them.
 BUILDS := build modules servers module-test out/chancery out/machine-code
 $(BUILDS): export GOGC ?= 800
@@ -70,7 +70,7 @@ $(BUILDS): export GOMEMLIMIT ?= 768MiB
 test mutation-test: export GOGC ?= 800
 test mutation-test: export GOMEMLIMIT ?= 1500MiB
 # go.mod has the version of wazero, whose compiled code is kept there. Inside the tree, its changes would invalidate cached test results.
-test mutation-test test-integration race: export WASMTEST_DIR := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/chancery/wasmtest/$(firstword $(shell grep wazero go.mod | cksum))
+test mutation-test test-integration race soak: export WASMTEST_DIR := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/chancery/wasmtest/$(firstword $(shell grep wazero go.mod | cksum))
 
 .PHONY: help run test test-changed mutation-test test-integration conformance dist race fuzz soak bench sizing generate docs build modules image image-test out/chancery out/machine-code envoy servers clean
 
