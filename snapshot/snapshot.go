@@ -153,8 +153,12 @@ func (s *Snapshot) Get(k GroupKind, namespace, name string) *Object {
 // List yields every object of the kind, sorted by namespace and name.
 func (s *Snapshot) List(k GroupKind) iter.Seq[*Object] {
 	return func(yield func(*Object) bool) {
-		if t := s.kinds[k]; t != nil {
-			t.Scan(func(_ string, o *Object) bool { return yield(o) })
+		// If yield were passed through the interface, the variables of each caller's loop would be allocated on the heap.
+		t := s.objects(k)
+		for i := range t.Len() {
+			if _, o, _ := t.GetAt(i); !yield(o) {
+				return
+			}
 		}
 	}
 }

@@ -150,3 +150,19 @@ func TestSortDiagnosticsDropsDuplicates(t *testing.T) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
+
+// The translation of each Mapping lists a few kinds.
+func TestListAllocatesNothing(t *testing.T) {
+	first := mapping("app", "a", 1)
+	s := Empty().Derive([]*Object{first, mapping("app", "b", 1)}, nil, nil)
+	listed := 0
+	allocations := testing.AllocsPerRun(10, func() {
+		listed = 0
+		for range s.List(first.GroupKind()) {
+			listed++
+		}
+	})
+	if listed != 2 || allocations != 0 {
+		t.Errorf("%d objects with %v allocations, want 2 with none", listed, allocations)
+	}
+}

@@ -12,7 +12,7 @@ type objectTree interface {
 	Len() int
 	Set(key string, o *Object) (previous *Object, replaced bool)
 	Delete(key string) (previous *Object, deleted bool)
-	Scan(yield func(key string, o *Object) bool)
+	GetAt(index int) (key string, o *Object, exists bool)
 	Ascend(from string, yield func(key string, o *Object) bool)
 	Values() []*Object
 	// named returns the object of a kind's tree, or nil.
