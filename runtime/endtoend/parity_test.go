@@ -70,18 +70,25 @@ func (d diagnostic) about() string {
 	return snapshot.Ref{Kind: d.Object.Kind, Namespace: d.Object.Namespace, Name: d.Object.Name}.String()
 }
 
-// checkOnlyCodes come from analyses that only check runs: unreachable routes, loops, and routes without another controller's policy.
-var checkOnlyCodes = []string{"CH-LINK-036", "CH-LINK-043", "CH-ATTACH-113", "CH-ATTACH-022"}
+// checkOnlyCodes are those that no server reports: unreachable routes, loops, routes without another controller's policy, and the
+// fields that a mutation has set.
+var checkOnlyCodes = []string{"CH-LINK-036", "CH-LINK-043", "CH-ATTACH-113", "CH-ATTACH-022", "CH-POLICY-064"}
+
+// serverOnlyCode matches the diagnostics about the serving Envoy, the cluster connection, and tenants' endpoints in a cluster.
+var serverOnlyCode = regexp.MustCompile(`^CH-(RUN-|KUBE-|TENANT-011)`)
+
+// reportsDenials matches the golden cases with onDeny: report, which is the default of one library policy.
+var reportsDenials = regexp.MustCompile(`onDeny: report|library: route_consent`)
 
 // missingServiceCodes are the reports of the entry points that assume no Service.
 var missingServiceCodes = []string{"CH-GATEWAY-008", "CH-INGRESS-009", "CH-CLUSTER-009"}
 
-// parseDiagnostics leaves out checkOnlyCodes, and those about the cluster connection and the serving Envoy, which only a server has.
+// parseDiagnostics leaves out checkOnlyCodes and serverOnlyCode.
 func parseDiagnostics(text string) []diagnostic {
 	var doc struct{ Diagnostics []diagnostic }
 	json.Unmarshal([]byte(text), &doc) // no diagnostics never equal the expected ones
 	return slices.DeleteFunc(sortedDiagnostics(doc.Diagnostics), func(d diagnostic) bool {
-		return strings.HasPrefix(d.Code, "CH-RUN-") || strings.HasPrefix(d.Code, "CH-KUBE-") || slices.Contains(checkOnlyCodes, d.Code)
+		return serverOnlyCode.MatchString(d.Code) || slices.Contains(checkOnlyCodes, d.Code)
 	})
 }
 
@@ -162,6 +169,8 @@ func parityInputs(t *testing.T) (names []string, inputs map[string]manifests) {
 		name := filepath.Base(filepath.Dir(path))
 		names, inputs[name] = append(names, name), manifests{"input.yaml": keys.Replace(read(path))}
 	}
+	// Only check validates the routes of a Host whose Secret is unreadable, so parityObjects need an open Host too.
+	inputs["refused-secret"]["frame.yaml"] = corpus["frame.yaml"]
 	return names, inputs
 }
 
@@ -186,7 +195,7 @@ func TestEntryPointsAgree(t *testing.T) {
 					ports := porttest.Free(t, 4)
 					p := &parity{t: t, dir: t.TempDir(), health: fmt.Sprint("127.0.0.1:", ports[0]), webhook: fmt.Sprint("127.0.0.1:", ports[3])}
 					p.restricted = restrictsOtherObjects.MatchString(inputs[name]["input.yaml"])
-					p.servesDenied = strings.Contains(inputs[name]["input.yaml"], "onDeny: report")
+					p.servesDenied = reportsDenials.MatchString(inputs[name]["input.yaml"])
 					for file, content := range inputs[name].with("parity.yaml", parityObjects) {
 						writeTo(t, p.dir, file, content)
 					}
@@ -255,12 +264,20 @@ func (p *parity) expectPrinted(command, text string, want []string) {
 	}
 }
 
+// clusterObject matches the objects that an API server creates itself. A case's Policy can select them.
+var clusterObject = regexp.MustCompile(`^(Namespace/(default|kube-.*)|Service/default/kubernetes)$`)
+
 func (p *parity) expect(command string, got []diagnostic) {
 	got = slices.DeleteFunc(got, func(d diagnostic) bool {
 		lacksService := slices.Contains(missingServiceCodes, d.Code) && slices.Contains(p.assuming, d.about())
-		return lacksService && !slices.Contains(p.want, d)
+		// For a command, an exception's target may be kept elsewhere.
+		lacksTarget := d.Object.Kind == "PolicyException" && strings.Contains(d.Message, " was not found")
+		onlyHere := lacksService || lacksTarget || clusterObject.MatchString(d.about())
+		return onlyHere && !slices.Contains(p.want, d)
 	})
 	for i, d := range got {
+		// A rule can print all Services, and a cluster has one of its own.
+		got[i].Message = strings.Replace(d.Message, `"default/kubernetes", `, "", 1)
 		d.Severity = "error"
 		if p.servesDenied && d.Code == "CH-POLICY-040" && slices.Contains(p.want, d) {
 			got[i] = d
@@ -334,7 +351,8 @@ func (p *parity) reviews() {
 					}
 				}
 			}
-			if len(codes) == 0 && o.Name != "rejected" {
+			isRejectedByEnvoy := o.String() == "Mapping/app/rejected"
+			if len(codes) == 0 && !isRejectedByEnvoy {
 				continue
 			}
 			review := fmt.Appendf(nil, `{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","request":{"uid":"1","operation":"CREATE","object":%s}}`, o.Raw)
@@ -343,13 +361,15 @@ func (p *parity) reviews() {
 				answers[0], err = fetch("https://"+p.webhook+"/webhooks/admission?timeout=30s", review)
 				return err == nil && !strings.Contains(answers[0], "cannot determine the effect")
 			})
-			if o.Name == "rejected" {
+			if isRejectedByEnvoy {
 				out, _ := p.run("check", p.dir, "--admission-review", writeTo(p.t, p.t.TempDir(), "review.json", string(review)))
 				answers = append(answers, out)
 			}
 			for _, text := range answers {
 				var answer struct{ Response struct{ Allowed bool } }
-				if json.Unmarshal([]byte(text), &answer) != nil || answer.Response.Allowed != allowed ||
+				// The webhook only warns about a denial that a later object, such as a RoutePolicy, can end.
+				isDeferred := p.restricted && strings.Contains(text, "(not served until ") && !strings.Contains(text, "Forbidden")
+				if json.Unmarshal([]byte(text), &answer) != nil || answer.Response.Allowed != (allowed || isDeferred) ||
 					slices.ContainsFunc(codes, func(code string) bool { return !strings.Contains(text, code) }) {
 					p.t.Errorf("the review of %s should report %v: %s", o, codes, text)
 				}
