@@ -1,9 +1,6 @@
 package main
 
-import (
-	"regexp"
-	"strconv"
-)
+import "regexp"
 
 var (
 	continuedLine = regexp.MustCompile(`\\[ \t]*\r?\n\s*`)
@@ -21,15 +18,11 @@ func onlyDetects(snippet string) bool {
 	return detectionOnly.MatchString(continuedLine.ReplaceAllString(snippet, "")) && !mayEnableEngine(snippet)
 }
 
-func isFalse(text string) bool {
-	on, err := strconv.ParseBool(text)
-	return err == nil && !on
-}
-
 // checkModSecurity accepts a ModSecurity that rejects nothing. Any other stays unread, so Chancery closes the Ingress for its annotations.
 func (in *ingress) checkModSecurity() {
 	const enable, snippet = "enable-modsecurity", "modsecurity-snippet"
 	inheritsFirewall := hasGlobalModSecurity && in.selected() && in.values[enable] == ""
+	optsOut := hasGlobalModSecurity && in.values[enable] != "" && isOff(in.values[enable])
 	switch {
 	case onlyDetects(in.values[snippet]):
 		for _, name := range []string{enable, snippet, "enable-owasp-core-rules", "modsecurity-transaction-id"} {
@@ -40,7 +33,7 @@ func (in *ingress) checkModSecurity() {
 			help = `replace the ModSecurity annotations with enable-modsecurity: "false"`
 		}
 		in.warn(snippet, "only detects attacks, so the Ingress is served without ModSecurity and its audit log", help)
-	case hasGlobalModSecurity && isFalse(in.values[enable]):
+	case optsOut:
 		in.text(enable) // It keeps the Ingress open, so it must not be reported as unapplied.
 	case inheritsFirewall:
 		in.fail(enable, "is on in the Wasm module's config, and ModSecurity is not supported",
