@@ -179,6 +179,7 @@ servers: ## build the kube-apiserver, etcd, Helm, Consul and oauth2-proxy that t
 	@GO="$(GO)" .ci/consul
 	@GO="$(GO)" .ci/oauth2-proxy
 	@.ci/prometheus
+	@.ci/promtool
 	@.ci/helmfile
 	@GO="$(GO)" .ci/flux/build
 	@GO="$(GO)" .ci/previous-release

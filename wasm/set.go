@@ -95,6 +95,15 @@ func (s *Set) Digests() []Digest {
 	return out
 }
 
+// Revisions returns the Status.Revision of every module, by its name.
+func (s *Set) Revisions() map[string]string {
+	all := make(map[string]string, len(s.modules))
+	for _, m := range s.modules {
+		all[m.spec.Name] = revision(m.code.info.Digest.String(), m.fingerprint[:])
+	}
+	return all
+}
+
 // Run passes the units through the modules of a phase in parallel, and returns the outcomes in the order of the units. A failure
 // affects only its unit, where the module's failure policy applies.
 func (s *Set) Run(ctx context.Context, p abi.Phase, units []Unit) []Outcome {

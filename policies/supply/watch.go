@@ -228,7 +228,8 @@ func (w *Watcher) find(which string) (*Revision, error) {
 	if which == "" {
 		at := slices.IndexFunc(all, func(r *Revision) bool { return r.Digest == w.current.Load().Digest })
 		if at <= 0 {
-			return nil, errors.New("no revision before the active one is stored")
+			return nil, errors.New("no revision before the active one is stored, and a rollback never unloads the first. " +
+				"Correct the rule in the policy source, or delete it there, which also removes its guards")
 		}
 		for _, r := range slices.Backward(all[:at]) {
 			if !r.Undone {

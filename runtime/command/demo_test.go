@@ -15,7 +15,9 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// TestReadme follows the README's examples in the directory of a running demo.
+const incidentGuide = "respond-to-an-incident"
+
+// TestReadme follows the README's examples and the guide to incidents in the directory of a running demo.
 func TestReadme(t *testing.T) {
 	testenv.Integration(t)
 	d := startDemo(t)
@@ -30,10 +32,12 @@ func TestReadme(t *testing.T) {
 		t.Fatal(err)
 	}
 	shell := tutorialShell(t, nil)
-	shell.Dir, shell.Replacer = d.tourDir, strings.NewReplacer("8080", strconv.Itoa(d.clear), "8443", strconv.Itoa(d.tls))
+	shell.Dir, shell.Replacer = d.tourDir, strings.NewReplacer("8080", strconv.Itoa(d.clear), "8443", strconv.Itoa(d.tls), "8877", strconv.Itoa(d.health))
+	shell.Env = append(shell.Env, "CHANCERY_HEALTH_PORT="+strconv.Itoa(d.health), "CHANCERY_STATE_DIR="+filepath.Join(d.tourDir, ".state"))
 	if _, out, errs := call(t, "", "check", "--envoy", "none", d.tourDir); strings.Contains(out+errs, "chancery.yaml") {
 		t.Errorf("chancery.yaml counts as another program's: %s%s", out, errs)
 	}
+	shell.Follow(guidetest.Find(t, guidetest.Read(t, guidesDir), incidentGuide))
 	shell.Follow(guidetest.Find(t, guidetest.Read(t, "../.."), "README"))
 }
 
@@ -47,6 +51,7 @@ type runningDemo struct {
 func startDemo(t *testing.T) runningDemo {
 	envoy := testenv.Envoy(t)
 	quiet(t)
+	t.Setenv("CHANCERY_STATE_DIR", "") // The demo then keeps its state where the commands in its directory look for it.
 	original := slices.Clone(demo.Backends)
 	t.Cleanup(func() { demo.Backends = original })
 	ports := porttest.Free(t, 6+len(original))

@@ -3,8 +3,6 @@
 package compare
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -162,7 +160,7 @@ func routesByMatch(p *ir.Program) routeTable {
 func contentOf(r *ir.Route) string {
 	c := *r
 	c.Name = ""
-	return comparableJSON(&c)
+	return plan.ComparableJSON(&c)
 }
 
 // summarize describes a route's action, with its share of the traffic if it has one.
@@ -220,51 +218,6 @@ func (r *Report) describe(c *Change) {
 	}
 }
 
-// comparableJSON returns an IR node as JSON without its origins.
-func comparableJSON(node any) string {
-	data, err := json.Marshal(node)
-	if err != nil {
-		return err.Error()
-	}
-	var v any
-	if err := json.Unmarshal(data, &v); err != nil {
-		return err.Error()
-	}
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(stripOrigins(v)); err != nil {
-		return err.Error()
-	}
-	return strings.TrimSpace(b.String())
-}
-
-func stripOrigins(v any) any {
-	switch v := v.(type) {
-	case map[string]any:
-		if !isCORSOrigins(v["origins"]) {
-			delete(v, "origins")
-		}
-		for k, e := range v {
-			v[k] = stripOrigins(e)
-		}
-	case []any:
-		for i, e := range v {
-			v[i] = stripOrigins(e)
-		}
-	}
-	return v
-}
-
-// isCORSOrigins tells the strings of a CORS policy from the references to objects, which have the same key.
-func isCORSOrigins(origins any) bool {
-	list, _ := origins.([]any)
-	return slices.ContainsFunc(list, func(origin any) bool {
-		_, isString := origin.(string)
-		return isString
-	})
-}
-
 func resourceVersions(set ir.ResourceSet) map[string]string {
 	all := map[string]string{}
 	for url, rs := range set {
@@ -275,62 +228,12 @@ func resourceVersions(set ir.ResourceSet) map[string]string {
 	return all
 }
 
-// drains predicts which connections Envoy drains, as measured with Envoy 1.40:
-//   - Changes to routes, endpoints, clusters and secrets, and new filter chains, drain nothing.
-//   - A changed, renamed or removed filter chain drains its own connections. Equal HTTPS chains are one Envoy chain, which
-//     stays while any of them does.
-//   - If a server name moves from such a chain to another, its connections close after a 421. An older Envoy drains the chain.
-//   - Any other change to a listener drains the whole listener.
 func drains(a, b *ir.Program) []Drain {
-	out := []Drain{}
-	for _, before := range a.Listeners {
-		after := ir.Find(b.Listeners, before.Name)
-		if after == nil {
-			out = append(out, Drain{Listener: before.Name, Reason: "the listener is removed"})
-			continue
-		}
-		if before == after {
-			continue
-		}
-		withoutChains := func(l *ir.Listener) string {
-			h := *l
-			h.Chains = nil
-			return comparableJSON(&h)
-		}
-		if withoutChains(before) != withoutChains(after) {
-			out = append(out, Drain{Listener: before.Name, Reason: "settings of the listener itself change"})
-			continue
-		}
-		chains, byRoutes := map[string]*ir.FilterChain{}, map[string][]*ir.FilterChain{}
-		for _, c := range after.Chains {
-			chains[c.Name] = c
-			if c.TLS != nil && c.HTTP != nil {
-				byRoutes[c.HTTP.RouteConfig] = append(byRoutes[c.HTTP.RouteConfig], c)
-			}
-		}
-		stays := func(c *ir.FilterChain) bool {
-			return c.HTTP != nil && slices.ContainsFunc(byRoutes[c.HTTP.RouteConfig], func(other *ir.FilterChain) bool { return sameContent(c, other) })
-		}
-		for _, c := range before.Chains {
-			switch n := chains[c.Name]; {
-			case n == c:
-			case stays(c):
-				if n != nil && !sameContent(c, n) {
-					out = append(out, Drain{before.Name, c.Name, "the server name moves to another filter chain; before Envoy 1.40, all names of its old chain drain"})
-				}
-			case n == nil:
-				out = append(out, Drain{before.Name, c.Name, "the filter chain is removed"})
-			case comparableJSON(c) != comparableJSON(n):
-				out = append(out, Drain{before.Name, c.Name, "the filter chain changes"})
-			}
-		}
+	all := []Drain{}
+	for _, d := range plan.Drains(a, b) {
+		all = append(all, Drain(d))
 	}
-	return out
-}
-
-// sameContent reports whether two HTTPS chains are one Envoy chain. The back end decides that by their encoding, so origins do not count.
-func sameContent(a, b *ir.FilterChain) bool {
-	return comparableJSON([]any{a.TLS, a.HTTP}) == comparableJSON([]any{b.TLS, b.HTTP})
+	return all
 }
 
 // isSlot reports whether a resource is an ECDS filter, which repeats the guards of a route configuration.
@@ -346,11 +249,7 @@ func (r *Report) Write(w io.Writer) error {
 	if len(r.Drains) > 0 {
 		b.WriteString("connections that would be drained\n")
 		for _, d := range r.Drains {
-			where := "listener " + d.Listener
-			if d.Chain != "" {
-				where += ", chain " + d.Chain
-			}
-			reportformat.Linef(&b, "  ! %s: %s", where, d.Reason)
+			reportformat.Linef(&b, "  ! %s: %s", plan.Drain(d).Place(), d.Reason)
 		}
 	} else if !r.Empty() {
 		b.WriteString("no connection would be drained\n")

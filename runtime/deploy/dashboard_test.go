@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -71,7 +72,8 @@ type monitor struct {
 		Templating struct {
 			List []struct{ Name, Query, AllValue string }
 		}
-		Panels []struct{ Targets []struct{ Expr string } }
+		Panels      []struct{ Targets []struct{ Expr string } }
+		Annotations struct{ List []struct{ Expr string } }
 	}
 }
 
@@ -133,9 +135,14 @@ func (m *monitor) await(expression string, action func()) {
 // useSite sends requests and changes the configuration, so that rates have a value.
 func (m *monitor) useSite() {
 	m.client.Apply(shopRoute("never", fmt.Sprint("absent", time.Now().Unix()), "web"))
+	m.send("/", "/office", "/down")
+}
+
+// send requests the paths of the shop.
+func (m *monitor) send(paths ...string) {
 	p := provisioning{gateway: m.pod.gateway, services: m.services}
 	port := p.awaitService("public", func(s corev1.Service) bool { return s.Name != "" }).Spec.Ports[0].TargetPort.IntValue()
-	for _, path := range []string{"/", "/office", "/down"} {
+	for _, path := range paths {
 		request, err := http.NewRequest(http.MethodGet, fmt.Sprintf("http://%s:%d%s", m.address, port, path), nil)
 		m.check(err)
 		request.Host = "shop.example.com"
@@ -189,6 +196,29 @@ func (m *monitor) expectOutagesToAlert() {
 		m.await(step[1], wait)
 	}
 
+	m.expectBadTranslatorToPage()
+
 	m.proxies[1].stop()
 	m.await(`ALERTS{alertname="ChanceryPoolWithoutEnvoy",pool="internal"} unless on () ALERTS{alertname="ChanceryPoolWithoutEnvoy",pool=""}`, wait)
+}
+
+// upstreamTLS is valid, but the backends do not speak TLS. It sets a short timeout, in case one waits for more bytes.
+const upstreamTLS = `{apiVersion: chancery.dev/v1alpha1, kind: Translator, metadata: {name: upstream-tls, namespace: chancery},
+ spec: {failurePolicy: skip, grant: {namespaces: ["*"], writes: [{kind: xds/envoy.config.cluster.v3.Cluster, fields: [/transportSocket, /connectTimeout]}]},
+  source: {rego: "package chancery.translate.upstream_tls\n
+   tls := {\"@type\": \"type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext\"}\n
+   mutate contains {\"op\": \"set\", \"path\": \"/connectTimeout\", \"value\": \"0.05s\"}\n
+   mutate contains {\"op\": \"set\", \"path\": \"/transportSocket\", \"value\": {\"name\": \"envoy.transport_sockets.tls\", \"typedConfig\": tls}}"}}}`
+
+func (m *monitor) expectBadTranslatorToPage() {
+	const page = `ALERTS{alertname="ChanceryMostRequestsFail",severity="critical",audience=""}`
+	const quiet = `vector(1) unless on () ` + page
+	browse := func() { m.send(slices.Repeat([]string{"/"}, 30)...) }
+	m.await(quiet, browse)
+	m.client.Apply(upstreamTLS)
+	m.await(page, browse)
+	runCommand(m.t, "", fmt.Sprint("status --health-port ", m.pod.health), 0, "platform  + Translator/chancery/upstream-tls")
+	m.await(strings.ReplaceAll(m.dashboard.Annotations.List[0].Expr, "$namespace", ".*"), browse)
+	m.client.Delete(upstreamTLS)
+	m.await(quiet, browse)
 }

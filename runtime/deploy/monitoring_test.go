@@ -19,3 +19,15 @@ func TestRouteMetricsAndTenantAlertsAreOptIn(t *testing.T) {
 		}
 	}
 }
+
+func TestAlertsNameTheReleasesWorkloadAndRunbooks(t *testing.T) {
+	t.Parallel()
+	const values = "{mode: split, metrics: {dashboard: {url: 'https://grafana.test/d/c'}, prometheusRule: {enabled: true, tenantAlerts: true, runbookURL: 'https://wiki.test/alerts'}}}"
+	all := rendered(t, "edge", "edge", values)
+	rules := asJSON(t, find(t, all, "PrometheusRule", "edge-chancery").Object)
+	expectText(t, rules, "exec deploy/edge-chancery-control-plane -- chancery status", "https://wiki.test/alerts#chancerytenantrequestsfail")
+	if alerts, links := strings.Count(rules, `"alert":`), strings.Count(rules, `"runbook_url":"https://wiki.test/alerts#`); alerts != links {
+		t.Errorf("%d of %d alerts link to the runbooks", links, alerts)
+	}
+	expectText(t, asJSON(t, all), `{"name":"CHANCERY_DASHBOARD_URL","value":"https://grafana.test/d/c"}`)
+}

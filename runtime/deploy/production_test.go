@@ -63,9 +63,11 @@ func startPod(t *testing.T, c *kubetest.Cluster, client *kubetest.Client, all ob
 	ports := porttest.Free(t, 2)
 	for _, o := range all {
 		if strings.HasSuffix(o.GetKind(), "WebhookConfiguration") {
-			hook := o.Object["webhooks"].([]any)[0].(map[string]any)
-			path, _, _ := unstructured.NestedString(hook, "clientConfig", "service", "path")
-			hook["clientConfig"], hook["timeoutSeconds"] = map[string]any{"url": fmt.Sprintf("https://127.0.0.1:%d%s", ports[1], path)}, int64(30)
+			for _, item := range o.Object["webhooks"].([]any) {
+				hook := item.(map[string]any)
+				path, _, _ := unstructured.NestedString(hook, "clientConfig", "service", "path")
+				hook["clientConfig"], hook["timeoutSeconds"] = map[string]any{"url": fmt.Sprintf("https://127.0.0.1:%d%s", ports[1], path)}, int64(30)
+			}
 			client.Delete(asJSON(t, o.Object))
 			client.Apply(asJSON(t, o.Object))
 		}

@@ -30,6 +30,7 @@ var (
 	descExpiry   = prometheus.NewDesc("chancery_certificate_expiry_timestamp_seconds", "Expiry of each leaf certificate in use.", []string{"secret"}, nil)
 	descReported = prometheus.NewDesc("chancery_policy_reported_objects", "Objects that a policy denies and the gateway still uses: Namespaces, Services, and all under `onDeny: report`.", []string{"policy"}, nil)
 	descPlatform = prometheus.NewDesc("chancery_platform_errors", "Current errors in the platform's objects and sources. Errors in tenants' objects, and in routes outside the platform namespaces, do not count.", nil, nil)
+	descChanged  = prometheus.NewDesc("chancery_last_change_timestamp_seconds", "Time of the newest of the recent changes, by its cause: platform or team. Absent before the first.", []string{"cause"}, nil)
 	descLogLevel = prometheus.NewDesc("ambassador_log_level", "1 if debug logging is enabled.", []string{"level"}, nil)
 	descInfo     = prometheus.NewDesc("ambassador_diagnostics_info", "Always 1.", []string{"version", "ambassador_id", "cluster_id", "single_namespace"}, nil)
 )
@@ -39,7 +40,7 @@ type stateCollector struct{ *Gateway }
 
 // Describe implements prometheus.Collector.
 func (stateCollector) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descReady, descStale, descCluster, descConfig, descClients, descRejected, descExpiry, descReported, descPlatform, descByCode, descEndpoints, descBackend, descServed, descPool, descLogLevel, descInfo} {
+	for _, d := range []*prometheus.Desc{descReady, descStale, descCluster, descConfig, descClients, descRejected, descExpiry, descReported, descPlatform, descByCode, descEndpoints, descBackend, descServed, descStopped, descChanged, descPool, descLogLevel, descInfo} {
 		to <- d
 	}
 }
@@ -84,15 +85,18 @@ func (g stateCollector) Collect(to chan<- prometheus.Metric) {
 				gauge(descExpiry, leaf.NotAfter.Unix(), secret.Name)
 			}
 		}
-		for labels, n := range g.countEndpoints(result) {
+		routes := g.history.Routes()
+		for labels, n := range g.countEndpoints(result, routes.Backends) {
 			gauge(descEndpoints, int64(n), labels[:]...)
 		}
 		for labels := range clusterServices(result) {
 			gauge(descBackend, 1, labels[:]...)
 		}
-		_, routes := g.backends.of(result)
-		for labels, served := range routes {
+		for labels, served := range servedByLabels(grants, routes) {
 			gauge(descServed, number[served], labels[:]...)
+		}
+		for labels, cause := range stopsByLabels(grants, routes) {
+			gauge(descStopped, 1, append(labels[:], cause)...)
 		}
 		connected := replicas.ConnectedPools(countProxies(nodes), nil)
 		for _, pool := range slices.Compact(slices.Sorted(maps.Values(serving.GatewayPools(result.Statuses)))) {
@@ -101,6 +105,9 @@ func (g stateCollector) Collect(to chan<- prometheus.Metric) {
 	}
 	for labels, n := range countByCode(g.pipeline.Findings(), grants) {
 		gauge(descByCode, n, labels[:]...)
+	}
+	for cause, at := range g.history.List().LastTimes() {
+		gauge(descChanged, at.Unix(), cause)
 	}
 	gauge(descPlatform, countPlatformErrors(g.pipeline.Findings(), s.PlatformNamespaces(), grants))
 }

@@ -22,6 +22,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/health"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/recent"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/proxy/fence"
 	"github.com/chancery-gateway/chancery/runtime/internal/proxy/jwks"
@@ -124,6 +125,7 @@ type Gateway struct {
 	metrics   *metrics.Metrics
 	server    *xds.Server
 	pipeline  *pipeline.Pipeline
+	history   *recent.History
 	keys      *jwks.Cache
 	addresses Addresses
 	identity  tls.Certificate // authenticates the supervised Envoy
@@ -143,7 +145,6 @@ type Gateway struct {
 	lastQueued     chan uint64
 	newest         atomic.Pointer[snapshot.Snapshot]
 	peers          atomic.Pointer[[]replicas.Status]
-	backends       backendCache
 	responses      responses.Reader
 	bootstrapDue   chan struct{}               // the bootstrap may have changed
 	fleet          func(context.Context) error // serves remote Envoy proxies; nil without --fleet-address
@@ -207,9 +208,12 @@ func Run(ctx context.Context, o Options) error {
 	if s.Statsd && binary == "" {
 		o.Log.Warn("--statsd has no effect with --envoy none; configure the StatsD sink in each proxy's bootstrap")
 	}
+	history := recent.Options{PlatformNamespaces: s.PlatformNamespaces(), Log: o.Log}
 	if o.Modules != nil {
 		g.metrics.Register(o.Modules.Collector())
+		history.Modules = o.Modules
 	}
+	g.history = recent.New(history)
 	g.metrics.Register(stateCollector{g})
 	for _, c := range o.Collectors {
 		g.metrics.Register(c)
@@ -267,7 +271,7 @@ func Run(ctx context.Context, o Options) error {
 	g.pipeline = pipeline.New(pipeline.Options{
 		NewCompiler: g.newCompiler, Cold: !s.FastReconfigure, Publisher: g.server, Fallback: g.validation.fallback, Metrics: g.metrics, Log: o.Log,
 		Resolve: o.Source.Resolve, Changed: g.onDiagnosticsChanged, Published: g.onPublished,
-		Acknowledged: g.server.Acknowledged, MaxDelay: s.ReconfigMaxDelay, Coverage: o.Coverage,
+		Acknowledged: g.server.Acknowledged, MaxDelay: s.ReconfigMaxDelay, Coverage: o.Coverage, History: g.history,
 	})
 	if fleet != nil {
 		g.fleet = func(ctx context.Context) error { return g.serveFleet(ctx, fleet) }
@@ -323,6 +327,7 @@ func (g *Gateway) run(ctx context.Context, ads, probes net.Listener, snapshots [
 	}
 	start("xDS acknowledgements", g.followACKs)
 	start("publications", g.followPublications)
+	start("recent changes", g.history.Run)
 	start("state directory", g.keepLastGood)
 	start("bootstrap watcher", g.followBootstrap)
 	start("Envoy version check", g.checkEnvoyVersion)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/health"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/recent"
 	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/runtime/page"
 	"github.com/chancery-gateway/chancery/runtime/report"
@@ -55,6 +56,8 @@ type Overview struct {
 	Policies any `json:"policies,omitempty"`
 	// Modules are the WebAssembly modules, each with its stages.
 	Modules []modules.Report `json:"modules,omitempty"`
+	// RecentChanges are those that this replica has seen. Only their JSON form is stable.
+	RecentChanges *recent.List `json:"recent_changes,omitempty"`
 }
 
 func (g *Gateway) handler() http.Handler {
@@ -97,6 +100,7 @@ func (g *Gateway) overviewWithoutRoutes(ctx context.Context) *Overview {
 	v.System.Hostname, _ = os.Hostname() // "" if unknown
 	v.System.BootTime = g.booted.UTC().Format(time.RFC3339)
 	v.Cluster = g.clusterStatus()
+	v.RecentChanges = new(g.history.List())
 	e := &v.EnvoyStatus
 	status, version, ok := g.envoyProcess()
 	e.Process, e.Version = status, version

@@ -29,6 +29,8 @@ func (g *Gateway) pageState(ctx context.Context) page.State {
 	if text, err := json.Marshal(v.Policies); err == nil && json.Unmarshal(text, &active) == nil { // the same data as in the JSON overview
 		s.Policies = active.Policies
 	}
+	s.RecentChanges = *v.RecentChanges
+	s.DashboardURL = g.settings.DashboardURL
 	s.Coverage = g.options.Coverage.Report()
 	if e.Process.State == supervisor.Running {
 		s.Responses = g.responses.Read(ctx, g.adminAddress(), e.Process.Since, time.Now())

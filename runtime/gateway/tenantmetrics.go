@@ -2,11 +2,10 @@ package gateway
 
 import (
 	"fmt"
-	"sync"
-	"weak"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/recent"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
@@ -23,6 +22,8 @@ var (
 		[]string{"envoy_cluster_name", "service_namespace", "service_name", "service_port"}, nil)
 	descServed = prometheus.NewDesc("chancery_route_served", "1 if the route object serves any request, and 0 if it is denied, closed, unattached or another controller's.",
 		[]string{"tenant", "route_namespace", "route_kind", "route_name"}, nil)
+	descStopped = prometheus.NewDesc("chancery_route_stopped", "1 while a route that this process saw stop is not served. The cause is team if only its own Tenant's objects changed, and otherwise platform.",
+		[]string{"tenant", "route_namespace", "route_kind", "route_name", "cause"}, nil)
 )
 
 // tenantOf returns the name of a namespace's Tenant, or "". grants may be nil.
@@ -44,9 +45,8 @@ func countByCode(diagnostics []snapshot.Diagnostic, grants *tenancy.Grants) map[
 }
 
 // countEndpoints returns the values of descEndpoints by their labels.
-func (g *Gateway) countEndpoints(r *translators.Result) map[[3]string]int {
+func (g *Gateway) countEndpoints(r *translators.Result, backends []serving.Backend) map[[3]string]int {
 	counts, current := map[[3]string]int{}, g.withCurrentEndpoints(r)
-	backends, _ := g.backends.of(r)
 	for _, b := range backends {
 		ready, known := b.Ready(current)
 		if !known {
@@ -87,27 +87,26 @@ func (g *Gateway) withCurrentEndpoints(r *translators.Result) *translators.Resul
 	return r.WithEndpoints(s)
 }
 
-// backendCache keeps the backends and served routes of a result between scrapes, because finding them evaluates all routes.
-type backendCache struct {
-	mu sync.Mutex
-	// result is weak, so that a single scrape does not keep an old configuration in memory.
-	result   weak.Pointer[translators.Result]
-	backends []serving.Backend
-	served   map[[4]string]bool
+// routeLabels returns the labels of descServed.
+func routeLabels(grants *tenancy.Grants, route snapshot.Ref) [4]string {
+	return [4]string{tenantOf(grants, route.Namespace), route.Namespace, route.Kind, route.Name}
 }
 
-// of returns the backends, and the values of descServed by their labels.
-func (c *backendCache) of(r *translators.Result) ([]serving.Backend, map[[4]string]bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.result.Value() != r {
-		var tracker serving.Tracker
-		tracker.Update(r, r.Diagnostics)
-		c.result, c.backends, c.served = weak.Make(r), tracker.Backends(), map[[4]string]bool{}
-		for route, served := range tracker.Served() {
-			labels := [4]string{tenantOf(r.Intermediate.Grants, route.Namespace), route.Namespace, route.Kind, route.Name}
-			c.served[labels] = c.served[labels] || served // Knative also has a kind Ingress.
-		}
+// servedByLabels returns the values of descServed. Two routes can have the same labels, because Knative also has a kind Ingress.
+func servedByLabels(grants *tenancy.Grants, routes recent.Routes) map[[4]string]bool {
+	served := map[[4]string]bool{}
+	for route, isServed := range routes.Served {
+		labels := routeLabels(grants, route)
+		served[labels] = served[labels] || isServed
 	}
-	return c.backends, c.served
+	return served
+}
+
+// stopsByLabels returns the cause in descStopped by its other labels.
+func stopsByLabels(grants *tenancy.Grants, routes recent.Routes) map[[4]string]string {
+	causes := map[[4]string]string{}
+	for route, cause := range routes.StopCauses {
+		causes[routeLabels(grants, route)] = cause
+	}
+	return causes
 }

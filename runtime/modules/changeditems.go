@@ -1,17 +1,22 @@
 package modules
 
 import (
-	"slices"
-
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/wasm"
 	"github.com/chancery-gateway/chancery/wasm/abi"
 )
 
-// compileWrites holds the writes of a compile, and the digests of the modules that it ran.
+// compileWrites holds the writes of a compile, and the revisions of the modules that it ran.
 type compileWrites struct {
-	digests []wasm.Digest
-	writes  [][]translators.Written
+	revisions map[string]string
+	writes    [][]translators.Written
+}
+
+// CompiledRevisions identifies the code and configuration of each module in the last compile, by its name. The live version can be newer.
+func (m *Modules) CompiledRevisions() map[string]string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.lastWrites.revisions
 }
 
 // changedItems returns the number of items that a module's live version added, changed or removed in the last compile. It returns nil
@@ -20,7 +25,7 @@ func (m *Modules) changedItems(s *wasm.Status) *int {
 	m.mu.Lock()
 	last := m.lastWrites
 	m.mu.Unlock()
-	if s.Live == nil || !slices.Contains(last.digests, s.Live.Digest) {
+	if s.Live == nil || last.revisions[s.Name] != s.Revision {
 		return nil
 	}
 	type item struct {

@@ -3,6 +3,7 @@ package modules
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"strings"
@@ -162,6 +163,9 @@ func (m *Modules) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch r.PathValue("action") {
 	case "rollback":
 		err = m.host.Rollback(name)
+		if fault.Is(err, fault.NoPrevious) {
+			err = fmt.Errorf("%w; a rollback never unloads a first version. %s", err, removalAdvice(name))
+		}
 	case "reset":
 		if err = m.host.Reset(name); err == nil {
 			m.stale.Store(true)
@@ -185,6 +189,15 @@ func (m *Modules) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			_ = json.NewEncoder(w).Encode(one) // a write error means that the client disconnected
 		}
 	}
+}
+
+// removalAdvice names the way back from a module's first version.
+func removalAdvice(module string) string {
+	const consequence = "That also removes the guards that it adds, so routes can open."
+	if ref, isTranslator := translatorOf(module); isTranslator {
+		return fmt.Sprintf("To remove it, run `kubectl -n %s delete translator %s`, or delete its manifest. %s", ref.Namespace, ref.Name, consequence)
+	}
+	return fmt.Sprintf("To remove it, delete %[1]s.wasm and %[1]s.json from the directory of --modules. %s", module, consequence)
 }
 
 // Collector returns the metrics of all modules.

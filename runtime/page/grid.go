@@ -39,7 +39,7 @@ func (v *view) teamGrid(policies []policyRow) teamGrid {
 	for _, p := range policies {
 		for _, s := range p.Bar {
 			for _, o := range s.Objects {
-				g.Add(v.tenant.team(o.Ref), grid.Rule{ID: p.ID, Enforcement: p.Enforcement, OnDeny: p.OnDeny}, s.Name)
+				g.Add(v.tenant.team(o.Ref), p.Rule(), s.Name)
 			}
 		}
 	}

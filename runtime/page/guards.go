@@ -30,7 +30,6 @@ func guardNames(g ir.Guards) (out []string) {
 			out = append(out, name)
 		}
 	}
-	add(g.TLS != nil, "TLS")
 	add(g.TLS.VerifiesClients(), "client certificate")
 	add(g.Addresses != nil, "IP rules")
 	add(g.Auth != nil && !g.Auth.FailureModeAllow, "AuthService")

@@ -1,6 +1,7 @@
 package page
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
@@ -13,6 +14,40 @@ type incidentRow struct {
 	Routes        someLinks
 	// rank counts the earlier incidents of the same kind.
 	rank int
+}
+
+// denials returns an incident for each policy or grant that removes routes. Such a route is not in the program, so its requests get 404
+// or go to another route. One that is closed instead has an incident already.
+func denials(diagnostics []snapshot.Diagnostic, states map[snapshot.Ref]routeState, known []serving.Incident) (all []serving.Incident) {
+	isListed := map[snapshot.Ref]bool{}
+	for _, x := range known {
+		for _, route := range x.Routes {
+			isListed[route] = true
+		}
+	}
+	routes := map[string][]snapshot.Ref{}
+	for _, d := range diagnostics {
+		if !isDenial(d) || states[d.Object] < denied || isListed[d.Object] {
+			continue
+		}
+		message := d.Code.Title
+		if d.Policy != "" {
+			message += ": " + d.Policy
+		}
+		routes[message] = append(routes[message], d.Object)
+	}
+	for _, message := range slices.Sorted(maps.Keys(routes)) {
+		slices.SortFunc(routes[message], snapshot.Ref.Compare)
+		all = append(all, serving.Incident{Kind: stateNames[denied], Message: message, Routes: slices.Compact(routes[message])})
+	}
+	slices.SortStableFunc(all, func(a, b serving.Incident) int { return len(b.Routes) - len(a.Routes) })
+	return all
+}
+
+// isDenial reports whether a policy or a Tenant's grant keeps the object from being served.
+func isDenial(d snapshot.Diagnostic) bool {
+	isEnforced := d.Severity == snapshot.Error && !d.KeepServing
+	return isEnforced && (d.Code.Class == snapshot.Denied || d.Code.Class == snapshot.Forbidden)
 }
 
 // incidentRows returns the incidents of the selected tenant's routes. The kinds take turns, so that many incidents of one kind

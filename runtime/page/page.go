@@ -21,6 +21,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/grid"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/recent"
 	"github.com/chancery-gateway/chancery/runtime/internal/proxy/responses"
 	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -60,6 +61,9 @@ type State struct {
 	Coverage coverage.Report
 	// Responses has the counters of the local Envoy. It is nil without one.
 	Responses *responses.Reading
+	// DashboardURL is the dashboard with the request counts of all Envoys, or "".
+	DashboardURL  string
+	RecentChanges recent.List
 }
 
 // Policy is one policy in force.
@@ -128,6 +132,7 @@ type view struct {
 	Grid          teamGrid
 	FirstPolicies []policyRow
 	FirstErrors   []finding
+	Changes       listing[recent.Change]
 
 	Ask        ask
 	AllTenants []*tenantRow
@@ -188,6 +193,7 @@ func compose(s State, q url.Values) *view {
 	isHealthy := func(m modules.Report) bool { return m.Stopped == "" && m.Error == "" }
 	v.ModuleRows = cut(v, "modules", moveToEnd(s.Modules, isHealthy))
 	v.addNodeRows()
+	v.addChanges()
 	if s.Result == nil || s.Result.Program == nil {
 		return v
 	}
@@ -210,6 +216,18 @@ func compose(s State, q url.Values) *view {
 		v.Object = v.follow(name, policies)
 	}
 	return v
+}
+
+// addChanges lists the recent changes that the selected tenant may see.
+func (v *view) addChanges() {
+	list := v.RecentChanges
+	if v.Tenant != "" {
+		list = list.ForTenant(v.Tenant)
+	}
+	v.Changes = cut(v, "changes", list.Changes)
+	if v.View == "" {
+		v.Changes.Rows = list.Newest(sections["changes"].first)
+	}
 }
 
 // addNodeRows lists the Envoy proxies, and the resources that those on the page reject. Proxies that reject any come first.

@@ -77,12 +77,20 @@ func (v *view) policyRows(diagnostics []snapshot.Diagnostic) (out []policyRow) {
 	return out
 }
 
+// IsFailing reports whether the policy is active, but cannot be evaluated for some objects.
+func (r policyRow) IsFailing() bool { return r.Status == coverage.StatusFailing }
+
+// Rule returns the policy with its stage.
+func (r policyRow) Rule() grid.Rule {
+	return grid.Rule{ID: r.ID, Enforcement: r.Enforcement, OnDeny: r.OnDeny}
+}
+
 // rank puts the platform's policies first, so that a hundred tenants cannot push them off the first screen.
 func (r *policyRow) rank() (rank int) {
 	if r.Tenant != "" {
 		rank += 2
 	}
-	if !r.IsOff {
+	if !r.IsOff && !r.IsFailing() {
 		rank++
 	}
 	return rank
@@ -92,7 +100,7 @@ func (r *policyRow) rank() (rank int) {
 func (r *policyRow) setCoverage(covered *coverage.Policy, tenant tenantFilter) {
 	r.IsOff = true
 	switch {
-	case r.Status != "accepted":
+	case r.Status != "accepted" && !r.IsFailing():
 		r.Idle = r.Status
 	case covered == nil:
 		r.Idle = "not evaluated"

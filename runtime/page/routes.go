@@ -157,7 +157,7 @@ func (v *view) host(places []place, objects *snapshot.Snapshot) host {
 	return h
 }
 
-// rowKey returns the key for routetable.Hosts. It leaves out TLS, which the ports show.
+// rowKey returns the key for routetable.Hosts.
 func rowKey(clusters map[string]*ir.Cluster) func(*ir.Route, []*ir.FilterChain) string {
 	described := map[*ir.Route]string{} // A route for "*" is part of every host.
 	return func(r *ir.Route, chains []*ir.FilterChain) string {
@@ -166,7 +166,7 @@ func rowKey(clusters map[string]*ir.Cluster) func(*ir.Route, []*ir.FilterChain) 
 		}
 		// Thousands of chains can share a route, so only the rows on the page compare them all.
 		names := guards(chains[:min(1, len(chains))], r)
-		return described[r] + strings.Join(slices.DeleteFunc(names, func(name string) bool { return name == "TLS" }), ",")
+		return described[r] + strings.Join(names, ",")
 	}
 }
 

@@ -111,7 +111,7 @@ func (v *view) summarize() *summary {
 	tracker.Update(v.Result, v.Findings)
 	states, incidents := routeStates(&v.State, tracker)
 	s, byTenant := &summary{states: states, backends: tracker.Backends(), incidents: incidents, tracker: tracker}, map[string]*routeCounts{}
-	s.Incidents = cut(v, "incidents", v.incidentRows(incidents))
+	s.Incidents = cut(v, "incidents", v.incidentRows(slices.Concat(denials(v.Findings, states, incidents), incidents)))
 	s.Backends, s.RoutesWith5xx = v.failingBackends(s)
 	var failing []snapshot.Ref
 	for ref, state := range states {
@@ -151,7 +151,7 @@ func routeStates(gateway *State, tracker *serving.Tracker) (map[snapshot.Ref]rou
 		if d.Severity != snapshot.Error {
 			continue
 		}
-		if d.Code.Class == snapshot.Denied || d.Code.Class == snapshot.Forbidden {
+		if isDenial(d) {
 			isDenied[d.Object] = true
 		}
 		if d.Object.IsRoute() { // an unreadable route is in no snapshot

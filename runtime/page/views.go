@@ -18,6 +18,7 @@ type section struct {
 // screens, and the overview within six.
 var sections = map[string]section{
 	"incidents":  {4, 20, "p"},
+	"changes":    {3, 100, "p"},
 	"backends":   {3, 50, "p"},
 	"grid":       {6, 100, "p"},
 	"summary":    {5, 100, "p"},
@@ -84,6 +85,7 @@ func (v *view) Menu() (menu []menuItem) {
 	}
 	add("Overview", "", true)
 	menu = append(menu, menuItem{Name: "Explain a request", Link: overview + "#ask"}, menuItem{Name: "Filter", Link: overview + "#search"})
+	add("Recent changes", "changes", true)
 	add("Teams and rules", "grid", v.Grid.Total > 0)
 	add("Tenants", "tenants", len(v.AllTenants) > 0)
 	add("Diagnostics", "findings", true)

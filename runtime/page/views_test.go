@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/recent"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -53,7 +55,7 @@ func TestRouteViewHasThePathAndTheSources(t *testing.T) {
 	t.Parallel()
 	s := site(t, mapping("app/cart", "prefix: /cart/, service: cart, timeout_ms: 9000"),
 		objecttest.Manifest("TCPMapping", "app/db", "port: 5432, service: 'db:5432'"))
-	expectText(t, s, "?object=Mapping/app/cart", "Mapping/app/cart served", "Listener Listener/app/l port 8080 Host shop.test Guards none Route prefix /cart/ Backends cart.app:80",
+	expectText(t, s, "?object=Mapping/app/cart", "Mapping/app/cart configured", "Listener Listener/app/l port 8080 Host shop.test Guards none Route prefix /cart/ Backends cart.app:80",
 		"timeouts.request 9s spec.timeout_ms", "!is not in the input", "!cluster", "!virtual host", "!filter chain")
 	expectText(t, s, "?object=TCPMapping/app/db", "port 5432 Host any Guards none Route all connections Backends db.app:5432")
 	expectText(t, s, "?object=Host/app/shop", "Generated configuration", "virtual host")
@@ -112,4 +114,41 @@ func TestOverviewKeepsAWarningAboutTheGateway(t *testing.T) {
 	}
 	s.Findings = append(s.Findings, snapshot.Diagnostic{Severity: snapshot.Warning, Code: testCode, Message: "the API server is unavailable"})
 	expectText(t, s, "", "the API server is unavailable", "All 7", "!invalid f")
+}
+
+func TestPageWithoutCountsClaimsNoHealth(t *testing.T) {
+	t.Parallel()
+	s := site(t, mapping("app/web", "prefix: /, service: web"))
+	s.DashboardURL = "https://grafana.test/d/chancery"
+	expectText(t, s, "", "1 of 1 configured responses unknown: see the dashboard", "!1 of 1 served")
+	expectText(t, withCounters(t, s, ""), "", "1 of 1 served", "!responses unknown")
+	if _, markup := load(t, s, ""); !strings.Contains(markup, `<li class="unknown">`) || !strings.Contains(markup, `href="`+s.DashboardURL) {
+		t.Errorf("the card is not neutral, or lacks the link: %s", markup)
+	}
+}
+
+func TestDeniedRouteIsAmongTheFailures(t *testing.T) {
+	t.Parallel()
+	s := site(t, mapping("app/web", "prefix: /, service: web"))
+	denial := snapshot.Diagnostic{Severity: snapshot.Error, Code: engine.CodeDenied, Policy: "names", Object: snapshot.Ref{Kind: "Mapping", Namespace: "app", Name: "old"}}
+	reported := denial
+	reported.Object.Name, reported.KeepServing = "web", true
+	s.Findings = []snapshot.Diagnostic{denial, reported}
+	expectText(t, s, "?view=incidents", "denied Object denied by a policy: names. Routes: Mapping/app/old", "!Mapping/app/web")
+}
+
+func TestTenantSeesNoChangeOfAnotherTeam(t *testing.T) {
+	t.Parallel()
+	of := func(text, team string) recent.Excerpt {
+		return recent.Excerpt{First: []recent.Item{{Text: text, Team: team}}}
+	}
+	s := site(t)
+	s.RecentChanges.Changes = []recent.Change{
+		{Cause: recent.Team, Teams: []string{"blog"}, Objects: of("- Service/blog/web", "blog")},
+		{Cause: recent.Team, Teams: []string{"shop"}, Objects: of("- Service/shop/web", "shop"), Stopped: of("HTTPRoute/shop/web", "shop")},
+		{Cause: recent.Platform, Objects: of("+ Policy/chancery/names", ""), Stopped: of("HTTPRoute/blog/web", "blog")},
+		{Cause: recent.Platform, Objects: of("~ Tenant/blog", "blog")},
+	}
+	expectText(t, s, "?view=changes", "blog - Service/blog/web", "platform + Policy/chancery/names stops HTTPRoute/blog/web", "Tenant/blog")
+	expectText(t, s, "?view=changes&tenant=shop", "shop - Service/shop/web stops HTTPRoute/shop/web", "platform + Policy/chancery/names", "!blog")
 }

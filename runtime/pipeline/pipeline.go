@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/recent"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/references"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
@@ -70,6 +71,8 @@ type Options struct {
 	StallAfter time.Duration
 	// Coverage, if set, is updated on request between two compiles.
 	Coverage *coverage.Live
+	// History, if set, receives each published result.
+	History *recent.History
 }
 
 // Pipeline turns snapshots into publications. Its methods are safe for concurrent use, but only one Run may be active.
@@ -284,6 +287,7 @@ func (p *Pipeline) compileStep(ctx context.Context, d delivery) {
 	publication := o.Publisher.PublishSince(p.credentials.Inline(r.Resources), mark)
 	o.Metrics.Stage("publish", time.Since(at))
 	o.Metrics.Compiled(r.Counts.Objects)
+	o.History.Add(p.last, r)
 	p.mu.Lock()
 	p.result = r
 	p.mu.Unlock()

@@ -5,6 +5,8 @@ func init() {
 		func(s *Settings) *bool { return &s.TrafficAttribution }))
 	register(flag("route-metrics", "Count the requests of each route by status class and rejecting guard, and measure their duration. It needs Envoy 1.40.",
 		func(s *Settings) *bool { return &s.RouteMetrics }))
+	register(text("dashboard-url", "", "The `URL` of the Grafana dashboard, to which the diagnostics page links.",
+		func(s *Settings) *string { return &s.DashboardURL }))
 	register(flag("defer-backend-stats", "Create Envoy's traffic statistics of a backend with its first request, which saves memory. Idle backends then have no such series.",
 		func(s *Settings) *bool { return &s.DeferBackendStats }))
 }

@@ -160,6 +160,8 @@ type Settings struct {
 
 	// TrafficAttribution enables the structured access log, span attributes and metrics by tenant.
 	TrafficAttribution bool
+	// DashboardURL is the Grafana dashboard that the diagnostics page links to, or "".
+	DashboardURL string
 	// RouteMetrics enables the metrics of each route object.
 	RouteMetrics bool
 	// DeferBackendStats makes Envoy create the traffic statistics of a backend with its first request.

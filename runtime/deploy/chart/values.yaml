@@ -363,10 +363,14 @@ metrics:
     labels: {}
     # Add monitoring/tenant-alerts.yaml: the alerts about one tenant, with the labels audience and tenant.
     tenantAlerts: false
+    # The URL of your copy of docs/reference/alerts.md. An alert's runbook_url adds "#" and its name in lower case.
+    runbookURL: ""
   # monitoring/dashboard.json in a ConfigMap, for Grafana's dashboard sidecar.
   dashboard:
     enabled: false
     labels: {grafana_dashboard: "1"}
+    # The dashboard's URL in your Grafana. The diagnostics page links to it where it has no request counts, as in split mode.
+    url: ""
 
 # Name the tenant, route and rejecting guard of each request in a JSON access log and in spans, and count requests by tenant.
 # See docs/reference/monitoring.md.
@@ -386,10 +390,12 @@ test:
   enabled: false
   image: busybox
 
-# The admission webhook rejects invalid objects when they are applied. If it is unavailable, the API server stores them, and
-# Chancery reports their errors later.
+# The admission webhook rejects invalid objects when they are applied.
 admissionWebhook:
   create: true
+  # While the webhook is unreachable, Ignore stores objects without a review. Fail rejects creations and updates outside the
+  # platform's namespaces. See docs/reference/admission-webhook.md.
+  failurePolicy: Ignore
 
 # Chancery's own CRDs, in the group chancery.dev. Uninstalling keeps them and their objects. CRDs that were applied by hand or
 # belong to another release are not changed.

@@ -27,8 +27,8 @@ func StatusCommand(env *cli.Env) *cobra.Command {
 	var cluster bool
 	c := &cobra.Command{
 		Use:   "status",
-		Short: "Show the proxies, policies and Wasm modules of a running Chancery",
-		Long: `Lists the Envoy proxies that are connected to the local Chancery process (see --health-port), with the versions of each
+		Short: "Show the recent changes, proxies, policies and Wasm modules of a running Chancery",
+		Long: `Lists the recent changes of the local Chancery process (see --health-port), and its Envoy proxies with the versions of each
 resource type that they accepted or rejected. With --cluster, lists every replica and its configuration hash instead.`,
 		Example: `  chancery status
   chancery status --cluster --namespace chancery
@@ -44,7 +44,7 @@ resource type that they accepted or rejected. With --cluster, lists every replic
 			}
 			if format == "json" {
 				status := map[string]any{"envoy": v.EnvoyStatus, "nodes": v.Nodes, "errors": v.Errors, "policies": v.Policies, "modules": v.Modules,
-					"held_revisions": heldRevisions(v)}
+					"held_revisions": heldRevisions(v), "recent_changes": v.RecentChanges}
 				if v.Cluster != nil {
 					status["api_server"] = v.Cluster
 				}
@@ -141,6 +141,12 @@ func writeStatus(out io.Writer, v *gateway.Overview) error {
 	}
 	if err := w.Flush(); err != nil {
 		return err
+	}
+	if v.RecentChanges != nil { // An older release has none.
+		fmt.Fprintln(out)
+		if err := v.RecentChanges.Write(out); err != nil {
+			return err
+		}
 	}
 	if v.Policies != nil {
 		fmt.Fprintln(out)

@@ -13,24 +13,26 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/control"
 	"github.com/chancery-gateway/chancery/runtime/gateway"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
 	"github.com/chancery-gateway/chancery/runtime/internal/load"
 	"github.com/chancery-gateway/chancery/runtime/internal/replicas"
+	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
-// watchPolicies loads and watches --policies, and stores their revisions in dir. It returns nil if the flag is not set.
-func (srv *process) watchPolicies(ctx context.Context, dir string, replica *replicas.Replica, log *slog.Logger) (*supply.Watcher, error) {
+// watchPolicies loads and watches --policies, and stores their revisions in dir. It does nothing if the flag is not set.
+func (srv *process) watchPolicies(ctx context.Context, dir string, replica *replicas.Replica, log *slog.Logger) error {
 	paths := load.List(srv.Settings.Policies)
 	if len(paths) == 0 {
-		return nil, nil
+		return nil
 	}
 	key, err := load.PolicyKey(srv.Settings)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	remote, err := load.Remote(srv.Settings)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	o := supply.Options{Key: key, Remote: remote, Log: log, Dir: filepath.Join(dir, "policies"), Background: true}
 	o.Prepare = srv.secrets.ofRevision(ctx)
@@ -42,10 +44,10 @@ func (srv *process) watchPolicies(ctx context.Context, dir string, replica *repl
 	}
 	w, err := supply.New(ctx, paths, o)
 	if err != nil {
-		return nil, cli.Usage("--policies: %w", err)
+		return cli.Usage("--policies: %w", err)
 	}
 	srv.activePolicies, srv.watcher = w.Current, w
-	return w, nil
+	return nil
 }
 
 // withPolicyUpdates returns a source that delivers the last snapshot again whenever the active policies change. It
@@ -134,11 +136,17 @@ func (srv *process) policyReport(s *engine.Set) any {
 			one.Status, one.Why = "broken", p.Broken.String()
 		case p.Quarantined():
 			one.Status, one.Why = "quarantined", "repeatedly exceeded its deadline"
+		case covered[p.ID].Unevaluated() > 0:
+			one.Status = coverage.StatusFailing
+			one.Why = "it cannot be evaluated for " + report.Count(covered[p.ID].Unevaluated(), "object") + "; their diagnostics have the error"
 		}
 		r.Policies = append(r.Policies, one)
 	}
 	return r
 }
+
+const policyObjectAdvice = "A rollback does not change Policy objects: apply the earlier version of one, or remove it with " +
+	"`kubectl -n NAMESPACE delete policy.chancery.dev NAME`. That also removes its guards, so routes can open."
 
 // policyActions handles POST .../rollback?revision=NAME. An empty NAME selects the previous revision.
 func (srv *process) policyActions() http.Handler {
@@ -147,8 +155,12 @@ func (srv *process) policyActions() http.Handler {
 			http.NotFound(w, r)
 			return
 		}
+		if srv.watcher == nil {
+			http.Error(w, "this process has no --policies. "+policyObjectAdvice, http.StatusConflict)
+			return
+		}
 		if err := srv.watcher.Rollback(r.URL.Query().Get("revision")); err != nil {
-			http.Error(w, err.Error(), http.StatusConflict)
+			http.Error(w, err.Error()+". "+policyObjectAdvice, http.StatusConflict)
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")

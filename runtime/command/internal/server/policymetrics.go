@@ -34,12 +34,14 @@ var (
 	descPolicyObjects     = prometheus.NewDesc("chancery_policy_objects",
 		"Objects of a policy, by state: matched, failing, waived or skipped. Matched includes the others. Absent if the gateway does not evaluate the policy.",
 		[]string{"policy", "tenant", "state"}, nil)
+	descPolicyUnevaluated = prometheus.NewDesc("chancery_policy_unevaluated_objects",
+		"Objects for which the policy's evaluation currently fails or exceeds its deadline.", []string{"policy", "tenant"}, nil)
 	descPolicyLog = prometheus.NewDesc("chancery_policy_log_transitions_total", "Decision changes submitted to the decision log.", []string{"outcome"}, nil)
 )
 
 // Describe implements prometheus.Collector.
 func (m *PolicyMetrics) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descPolicySet, descPolicyEvaluations, descPolicySeconds, descPolicyLatency, descPolicyResults, descPolicyHit, descPolicyBroken, descPolicyObjects, descExceptionExpiry, descPolicyLog} {
+	for _, d := range []*prometheus.Desc{descPolicySet, descPolicyEvaluations, descPolicySeconds, descPolicyLatency, descPolicyResults, descPolicyHit, descPolicyBroken, descPolicyObjects, descPolicyUnevaluated, descExceptionExpiry, descPolicyLog} {
 		out <- d
 	}
 }
@@ -72,6 +74,7 @@ func (m *PolicyMetrics) Collect(out chan<- prometheus.Metric) {
 				out <- prometheus.MustNewConstMetric(descPolicyObjects, prometheus.GaugeValue, float64(count), p.ID, p.Tenant, state)
 			}
 		}
+		out <- prometheus.MustNewConstMetric(descPolicyUnevaluated, prometheus.GaugeValue, float64(covered[p.ID].Unevaluated()), p.ID, p.Tenant)
 		n := p.Stats
 		out <- prometheus.MustNewConstMetric(descPolicyEvaluations, prometheus.CounterValue, float64(n.Evaluations.Load()), p.ID, p.Tenant, "evaluated")
 		out <- prometheus.MustNewConstMetric(descPolicyEvaluations, prometheus.CounterValue, float64(n.Remembered.Load()), p.ID, p.Tenant, "remembered")

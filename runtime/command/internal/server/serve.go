@@ -102,8 +102,7 @@ func (srv *process) gateway(ctx context.Context, o gateway.Options) error {
 	if s.Validator {
 		srv.brake.Envoy = envoy
 	}
-	watcher, err := srv.watchPolicies(ctx, o.StateDir, o.Replica, log)
-	if err != nil {
+	if err := srv.watchPolicies(ctx, o.StateDir, o.Replica, log); err != nil {
 		return err
 	}
 	decisions, closer, err := srv.decisionLog()
@@ -118,9 +117,7 @@ func (srv *process) gateway(ctx context.Context, o gateway.Options) error {
 	o.Collectors = append(o.Collectors, &PolicyMetrics{set: srv.activeSet, log: decisions, exceptions: srv.exceptions, coverage: srv.coverage})
 	o.Coverage = srv.coverage
 	o.Policies = func() any { return srv.policyReport(srv.activeSet()) }
-	if watcher != nil {
-		o.PolicyActions = srv.policyActions()
-	}
+	o.PolicyActions = srv.policyActions()
 	if srv.modules, err = load.Modules(srv.Settings, o.StateDir, moduleOptions); err != nil {
 		return err
 	}

@@ -97,6 +97,25 @@ annotations:
 {{- toYaml $env -}}
 {{- end -}}
 
+{{- /* The platform's namespaces as a JSON list. The arguments are the root, and the name of the value that needs them. */}}
+{{- define "chancery.platformNamespaces" -}}
+{{- $value := last . }}
+{{- with first . }}
+{{- $raw := default .Values.envRaw (and (include "chancery.split" .) .Values.controlPlane.envRaw) }}
+{{- $env := fromYaml (include "chancery.effectiveEnv" (list . $raw)) }}
+{{- $own := coalesce $env.CHANCERY_NAMESPACE $env.AMBASSADOR_NAMESPACE .Values.namespace.name (include "chancery.namespace" .) }}
+{{- $further := dig "CHANCERY_POLICY_NAMESPACES" (join "," .Values.platformNamespaces) $env }}
+{{- if .Values.scope.singleNamespace }}{{ $further = "" }}{{ end }}
+{{- $all := append (splitList "," (nospace $further)) $own | compact | uniq }}
+{{- range $all }}
+{{- if not (regexMatch "^[-a-z0-9]+$" .) }}
+{{- fail (printf "%s needs the names of the platform's namespaces, but env or envRaw gives %q. Set platformNamespaces and namespace.name instead." $value .) }}
+{{- end }}
+{{- end }}
+{{- toJson $all }}
+{{- end }}
+{{- end -}}
+
 {{- define "chancery.ambassadorID" -}}
 {{- with (fromYaml (include "chancery.env" .)).AMBASSADOR_ID }}
 ambassador_id: [{{ . | quote }}]

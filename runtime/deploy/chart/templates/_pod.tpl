@@ -135,6 +135,9 @@ spec:
     {{- if $.Values.serveWithoutSNI }}
     {{- $_ := set $env "CHANCERY_SERVE_WITHOUT_SNI" "true" }}
     {{- end }}
+    {{- if and (($.Values.metrics).dashboard).url (not $proxy) }}
+    {{- $_ := set $env "CHANCERY_DASHBOARD_URL" $.Values.metrics.dashboard.url }}
+    {{- end }}
     {{- if $.Values.routeMetrics }}
     {{- $_ := set $env "CHANCERY_ROUTE_METRICS" "true" }}
     {{- end }}

@@ -1,4 +1,11 @@
 {{- if .Values.admissionWebhook.create }}
+{{- /* With scope.singleNamespace, the webhook reviews only a namespace of the platform. */}}
+{{- $failsClosed := and (eq (default "" .Values.admissionWebhook.failurePolicy) "Fail") (not .Values.scope.singleNamespace) }}
+{{- $exempt := list }}
+{{- if $failsClosed }}
+{{- $platform := fromJsonArray (include "chancery.platformNamespaces" (list . "admissionWebhook.failurePolicy")) }}
+{{- $exempt = append $platform (include "chancery.namespace" .) | uniq }}
+{{- end }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -26,53 +33,33 @@ webhooks:
   namespaceSelector:
     matchLabels: {kubernetes.io/metadata.name: {{ default (include "chancery.namespace" .) .Values.namespace.name }}}
   {{- end }}
+  {{- if $failsClosed }}
+  # The second webhook reviews the other requests.
+  matchConditions:
+  - name: not-an-edit-by-a-team
+    expression: {{ printf "request.operation == 'DELETE' || !has(request.namespace) || request.namespace in %s" (toJson $exempt) | quote }}
+  {{- end }}
   rules:
-  - apiGroups: [getambassador.io, chancery.dev]
-    apiVersions: [v1, v2, v3alpha1, v1alpha1]
-    operations: [CREATE, UPDATE]
-    resources: ["*"]
-    scope: "*"
-  # Deletions get warnings and are never rejected.
-  - apiGroups: [chancery.dev]
-    apiVersions: [v1alpha1]
-    operations: [DELETE]
-    resources: ["*"]
-    scope: "*"
-  - apiGroups: [getambassador.io]
-    apiVersions: [v1, v2, v3alpha1]
-    operations: [DELETE]
-    resources: [authservices, hosts, listeners, logservices, mappings, modules, ratelimitservices, tcpmappings, tlscontexts, tracingservices]
-    scope: Namespaced
-  - apiGroups: [networking.k8s.io, gateway.networking.k8s.io]
-    apiVersions: ["*"]
-    operations: [DELETE]
-    resources: [backendtlspolicies, gatewayclasses, gateways, grpcroutes, httproutes, ingressclasses, ingresses, listenersets, referencegrants, tcproutes, tlsroutes, udproutes]
-    scope: "*"
-  - apiGroups: [networking.k8s.io]
-    apiVersions: [v1]
-    operations: [CREATE, UPDATE]
-    resources: [ingresses]
-    scope: Namespaced
-  - apiGroups: [gateway.networking.k8s.io]
-    apiVersions: ["*"]
-    operations: [CREATE, UPDATE]
-    resources: [backendtlspolicies, gatewayclasses, gateways, grpcroutes, httproutes, listenersets, tcproutes, tlsroutes, udproutes]
-    scope: "*"
-  {{- /* While a class is adopted, a rejection would block a change to the other controller's traffic. */}}
-  {{- if and (.Values.envoyGateway).enabled (not (fromYaml (include "chancery.env" $)).CHANCERY_ADOPT_GATEWAY_CLASSES) (not (.Values.envoyGateway).classes) }}
-  - apiGroups: [gateway.envoyproxy.io]
-    apiVersions: ["*"]
-    operations: [CREATE, UPDATE, DELETE]
-    resources: [backendtrafficpolicies, securitypolicies]
-    scope: Namespaced
+  {{- include "chancery.reviewedResources" . | trim | nindent 2 }}
+{{- if $failsClosed }}
+# The platform can still repair the installation while the webhook is down, and a namespace can still be emptied.
+- name: teams.admission.chancery.dev
+  admissionReviewVersions: [v1]
+  sideEffects: None
+  failurePolicy: Fail
+  matchPolicy: Exact
+  timeoutSeconds: 5
+  clientConfig:
+    service: {name: chancery-webhook, namespace: {{ include "chancery.namespace" . }}, path: /webhooks/admission}
+  namespaceSelector:
+    matchExpressions: [{key: kubernetes.io/metadata.name, operator: NotIn, values: {{ toJson $exempt }}}]
+  rules:
+  {{- range fromYamlArray (include "chancery.reviewedResources" .) }}
+  {{- if has "CREATE" .operations }}
+  - {{ mustMergeOverwrite . (dict "operations" (list "CREATE" "UPDATE") "scope" "Namespaced") | toJson }}
   {{- end }}
-  {{- range .Values.moduleKinds }}
-  - apiGroups: [{{ .apiGroup | quote }}]
-    apiVersions: ["*"]
-    operations: [CREATE, UPDATE, DELETE]
-    resources: {{ toJson .resources }}
-    scope: "*"
   {{- end }}
+{{- end }}
 ---
 # Applies the mutations of policies when objects are stored.
 apiVersion: admissionregistration.k8s.io/v1

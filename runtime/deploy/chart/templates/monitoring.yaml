@@ -5,10 +5,14 @@ kind: PrometheusRule
 metadata:
   {{- include "chancery.metadata" (dict "root" $ "name" (include "chancery.fullname" $) "labels" .labels) | nindent 2 }}
 spec:
-  {{- $.Files.Get "monitoring/alerts.yaml" | nindent 2 }}
+  {{- $rules := $.Files.Get "monitoring/alerts.yaml" }}
   {{- if .tenantAlerts }}
-  {{- ($.Files.Get "monitoring/tenant-alerts.yaml" | fromYaml).groups | toYaml | nindent 2 }}
+  {{- $rules = print $rules (($.Files.Get "monitoring/tenant-alerts.yaml" | fromYaml).groups | toYaml) }}
   {{- end }}
+  {{- $workload := printf "%s/%s" (ternary "daemonset" "deploy" (not (empty $.Values.daemonSet))) (include "chancery.fullname" $) }}
+  {{- if include "chancery.split" $ }}{{ $workload = print "deploy/" (include "chancery.controlPlaneName" $) }}{{ end }}
+  {{- $runbooks := "https://github.com/chancery-gateway/chancery/blob/main/docs/reference/alerts.md" }}
+  {{- $rules | replace "exec deploy/chancery " (print "exec " $workload " ") | replace $runbooks (default $runbooks .runbookURL) | nindent 2 }}
 ---
 {{- end }}
 {{- end }}

@@ -1,16 +1,8 @@
 {{- /* Lets teams check their changes against the platform's objects. A ClusterRole would also disclose the other teams' objects. */ -}}
 {{- if and .Values.rbac.create .Values.rbac.platformReaders }}
-{{- $raw := default .Values.envRaw (and (include "chancery.split" .) .Values.controlPlane.envRaw) }}
-{{- $env := fromYaml (include "chancery.effectiveEnv" (list $ $raw)) }}
-{{- $own := coalesce $env.CHANCERY_NAMESPACE $env.AMBASSADOR_NAMESPACE .Values.namespace.name (include "chancery.namespace" .) }}
-{{- $further := dig "CHANCERY_POLICY_NAMESPACES" (join "," .Values.platformNamespaces) $env }}
-{{- if .Values.scope.singleNamespace }}{{ $further = "" }}{{ end }}
 {{- /* Releases of the same name can share a platform namespace. */}}
 {{- $name := printf "%s-%s-platform-reader" (include "chancery.rbacName" .) (include "chancery.namespace" .) }}
-{{- range append (splitList "," (nospace $further)) $own | compact | uniq }}
-{{- if not (regexMatch "^[-a-z0-9]+$" .) }}
-{{- fail (printf "rbac.platformReaders needs the names of the platform's namespaces, but env or envRaw gives %q. Set platformNamespaces and namespace.name instead." .) }}
-{{- end }}
+{{- range fromJsonArray (include "chancery.platformNamespaces" (list $ "rbac.platformReaders")) }}
 {{- $metadata := dict "name" $name "namespace" . "labels" (fromYaml (include "chancery.labels" $)) }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

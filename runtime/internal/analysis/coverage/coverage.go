@@ -60,7 +60,22 @@ type Policy struct {
 	Objects map[Outcome][]*Object
 	// EmptyMatch is set if the policy's match selects no object.
 	EmptyMatch *snapshot.Diagnostic
+
+	unevaluated map[snapshot.Ref]bool
 }
+
+// StatusFailing is the status of a policy that compiles, but has Unevaluated objects.
+const StatusFailing = "failing"
+
+// Unevaluated counts the objects for which the evaluation fails, also if the policy fails open. p may be nil.
+func (p *Policy) Unevaluated() int {
+	if p == nil {
+		return 0
+	}
+	return len(p.unevaluated)
+}
+
+var evaluationErrors = []*snapshot.Code{engine.CodeTimeout, engine.CodeFailed, engine.CodeCaps, engine.CodeShape}
 
 // Counts returns nil for a nil Policy.
 func (p *Policy) Counts() *Counts {
@@ -98,7 +113,7 @@ func Of(r *translators.Result, diagnostics []snapshot.Diagnostic) Report {
 	report := Report{Set: a.Set(), Policies: map[string]*Policy{}}
 	for _, p := range a.Policies() {
 		if a.Evaluates(p) {
-			report.Policies[p.ID] = &Policy{Objects: map[Outcome][]*Object{}}
+			report.Policies[p.ID] = &Policy{Objects: map[Outcome][]*Object{}, unevaluated: map[snapshot.Ref]bool{}}
 		}
 	}
 	unchecked := a.Unchecked()
@@ -107,6 +122,11 @@ func Of(r *translators.Result, diagnostics []snapshot.Diagnostic) Report {
 		report.addDecision(v, unchecked, served)
 	}
 	report.addReplaced(diagnostics)
+	for i := range diagnostics {
+		if d := &diagnostics[i]; report.Policies[d.Policy] != nil && slices.Contains(evaluationErrors, d.Code) {
+			report.Policies[d.Policy].unevaluated[d.Object] = true
+		}
+	}
 	var unused []*engine.Policy
 	for _, p := range a.Policies() {
 		if c := report.Policies[p.ID].Counts(); c != nil && c.Matched == 0 {

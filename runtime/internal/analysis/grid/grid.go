@@ -48,6 +48,9 @@ func (t Team) String() string {
 // Rule is a policy with its stage.
 type Rule struct{ ID, Enforcement, OnDeny string }
 
+// OnlyReports reports whether an object that fails the rule is still served.
+func (r Rule) OnlyReports() bool { return r.Enforcement != "deny" || r.OnDeny == "report" }
+
 // counts has the number of objects for each result.
 type counts map[string]int
 
@@ -114,6 +117,8 @@ type Part struct {
 	Result, Link string
 	Objects      int
 	IsMost       bool
+	// OnlyReports is that of the cell's rule.
+	OnlyReports bool
 }
 
 // Table returns the rows of the teams, with at most maxRules of the rules that check them. Those that fail most come first.
@@ -148,7 +153,7 @@ func (g *Grid) cell(team Team, rule string, links Linker) (cell Cell) {
 	}
 	for _, result := range shown {
 		if n := c[result]; n > 0 {
-			cell = append(cell, Part{Result: result, Link: links.Link(team, rule, result), Objects: n, IsMost: 2*n >= all})
+			cell = append(cell, Part{Result: result, Link: links.Link(team, rule, result), Objects: n, IsMost: 2*n >= all, OnlyReports: g.rules[rule].OnlyReports()})
 		}
 	}
 	return cell

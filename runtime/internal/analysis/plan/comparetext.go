@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
+	"github.com/chancery-gateway/chancery/runtime/report"
 )
 
 const (
@@ -75,11 +76,27 @@ func (s Subject) String() string {
 	return s.Object.String() + " (" + strings.Join(parts, ", ") + ")"
 }
 
-func (c *Change) line() string {
-	text := c.Field + ": " + c.values()
-	if c.Field == OtherField {
-		text = OtherField + " change"
+// Summary returns a text such as "timeouts.request: 5s -> 2s on 61 routes of 60 teams; can reject requests". It names no object.
+func (c *Change) Summary() string {
+	text := c.edit() + " on " + report.Count(len(c.Routes), "route") + " of " + report.Count(len(c.Teams), "team")
+	if c.Listeners != nil {
+		text = c.edit() + " on the listeners of " + report.Count(len(c.Listeners), "object")
 	}
+	if c.MayReject {
+		text += "; " + rejectionNote
+	}
+	return text
+}
+
+func (c *Change) edit() string {
+	if c.Field == OtherField {
+		return OtherField + " change"
+	}
+	return c.Field + ": " + c.values()
+}
+
+func (c *Change) line() string {
+	text := c.edit()
 	switch {
 	case c.IsOldSource:
 		text += ", was from " + c.Source.String()

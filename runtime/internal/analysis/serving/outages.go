@@ -35,6 +35,26 @@ func (t *Tracker) Served() map[snapshot.Ref]bool {
 	return served
 }
 
+// StillServes reports whether an update has left an earlier result of Served as it is. It visits only the changed objects, and so
+// returns false if one of them is a route that is not served both before and after.
+func (t *Tracker) StillServes(served map[snapshot.Ref]bool, c Changes) bool {
+	if c.All {
+		return false
+	}
+	for _, refs := range []map[snapshot.Ref]bool{c.Routes, c.Objects} {
+		for ref := range refs {
+			if !ref.IsRoute() && api.Known(ref.GroupKind()) {
+				continue
+			}
+			o := t.result.Admitted.Get(ref.GroupKind(), ref.Namespace, ref.Name)
+			if o == nil || !served[ref] || !t.usage(o).served {
+				return false
+			}
+		}
+	}
+	return true
+}
+
 // GatewayPools returns the pool of each Gateway that this installation controls. The main pool is "".
 func GatewayPools(statuses []*ir.Status) map[snapshot.Ref]string {
 	pools := map[snapshot.Ref]string{}

@@ -1,0 +1,74 @@
+package deploy_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+
+	"github.com/chancery-gateway/chancery/runtime/deploy"
+	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
+)
+
+// The oldest Kubernetes has matchConditions only as a beta feature.
+func TestWebhookFailsClosedOnlyForTheEditsOfTeams(t *testing.T) {
+	c := kubetest.Oldest(t)
+	config, warned := c.Config(), &warnings{}
+	config.WarningHandler = warned
+	client := kubetest.NewClient(t, config)
+	client.Apply(string(deploy.CRDs))
+	client.Apply("{apiVersion: v1, kind: Namespace, metadata: {name: shop}}\n---\n{apiVersion: v1, kind: Namespace, metadata: {name: security}}")
+	pod := installRelease(t, c, client, "edge", "{tenancy: enforce, platformNamespaces: [security], admissionWebhook: {failurePolicy: Fail}}")
+	pod.ready()
+	mapping := func(namespace, name, prefix string) string {
+		// The labels are those of the chart's own objects, and exempt nothing.
+		return fmt.Sprintf(`{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: %s, namespace: %s, labels: {app.kubernetes.io/instance: edge}},
+			spec: {hostname: "*", prefix: %q, prefix_regex: true, service: s}}`, name, namespace, prefix)
+	}
+	const tenant = `{apiVersion: chancery.dev/v1alpha1, kind: Tenant, metadata: {name: a}, spec: {owner: anna, namespaces: [a], backends: [%q]}}`
+	create := func(manifest string) string {
+		o := kubetest.Objects(t, []byte(manifest))[0]
+		if _, err := client.Of(o).Create(t.Context(), o, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}}); err != nil {
+			return err.Error()
+		}
+		return ""
+	}
+
+	for manifest, webhook := range map[string]string{
+		mapping("shop", "bad", "/("): "teams.admission", mapping("security", "bad", "/("): "admission", mapping("edge", "bad", "/("): "admission",
+		fmt.Sprintf(tenant, "10.0.0.0/99"): "admission",
+	} {
+		testenv.Eventually(t, webhook+" rejects "+manifest, func() bool {
+			return strings.Contains(create(manifest), `webhook "`+webhook+`.chancery.dev" denied`)
+		})
+	}
+	client.Apply(mapping("shop", "kept", "/kept"))
+
+	pod.stop()
+	if got := create(mapping("shop", "new", "/new")); !strings.Contains(got, `failed calling webhook "teams.admission.chancery.dev"`) {
+		t.Errorf("a team's new object: %q", got)
+	}
+	for _, manifest := range []string{mapping("security", "new", "/new"), mapping("edge", "new", "/new"), fmt.Sprintf(tenant, "10.0.0.0/8")} {
+		if got := create(manifest); got != "" {
+			t.Errorf("%s: %s", manifest, got)
+		}
+	}
+	client.Delete(mapping("shop", "kept", "/kept"))
+
+	// These are the series that ChanceryWebhookUnreachable reads.
+	metrics, err := kubernetes.NewForConfigOrDie(c.Config()).RESTClient().Get().AbsPath("/metrics").DoRaw(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, series := range []string{
+		`apiserver_admission_webhook_fail_open_count{name="admission.chancery.dev"`,
+		`apiserver_admission_webhook_rejection_count{error_type="calling_webhook_error",name="teams.admission.chancery.dev"`,
+	} {
+		if !strings.Contains(string(metrics), series) {
+			t.Errorf("the API server has no series %s", series)
+		}
+	}
+}

@@ -1,0 +1,271 @@
+package recent
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/grid"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
+	"github.com/chancery-gateway/chancery/runtime/report"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// The marks of an edit.
+const added, changed, removed = "+", "~", "-"
+
+// edit is an object, policy or translator that differs. author is zero for the platform.
+type edit struct {
+	mark, name string
+	author     grid.Team
+	// about is the team that the name reveals. It differs from the author for a Tenant.
+	about grid.Team
+}
+
+func (e edit) isByPlatform() bool { return e.author == grid.Team{} }
+
+// comparison describes the step from one publication to the next.
+type comparison struct {
+	old, now           *publication
+	platformNamespaces []string
+	stopped, started   []snapshot.Ref
+
+	edits []edit
+	// changesRules is set if a policy or translator has another revision.
+	changesRules bool
+}
+
+// findEdits also compares revisions, because a policy or translator can go live long after its object has arrived.
+func (c *comparison) findEdits() {
+	for _, change := range c.now.input.Changes(c.old.input) {
+		if isEdit(change) {
+			c.addObject(c.markOf(change), change.Ref())
+		}
+	}
+	if c.old.policies != c.now.policies {
+		c.addPolicies()
+	}
+	for name, mark := range differences(c.old.modules, c.now.modules) {
+		c.changesRules = true
+		if namespace, translator, isObject := strings.Cut(name, "/"); isObject {
+			c.addObject(mark, snapshot.Ref{Kind: "Translator", Namespace: namespace, Name: translator})
+		} else {
+			c.edits = append(c.edits, edit{mark: mark, name: "Wasm module " + name})
+		}
+	}
+	if len(c.edits) == 0 && c.old.policies.Digest != c.now.policies.Digest { // as after an edit of a bundle's data
+		c.edits = append(c.edits, edit{mark: changed, name: "the content of --policies"})
+	}
+	// The platform's edits come first. The stable sort keeps an object's own mark ahead of that of its revision.
+	slices.SortStableFunc(c.edits, func(a, b edit) int {
+		return cmp.Or(strings.Compare(label(a.author), label(b.author)), strings.Compare(a.name, b.name))
+	})
+	c.edits = slices.CompactFunc(c.edits, func(a, b edit) bool { return a.name == b.name })
+}
+
+func isEdit(change snapshot.Change) bool {
+	isUpdate := change.Old != nil && change.New != nil
+	switch change.Ref().GroupKind() {
+	case snapshot.KindEndpointSlice, snapshot.KindEndpoints:
+		return false
+	case snapshot.KindNamespace:
+		// A new or deleted Namespace has no effect of its own, and would make a team's first apply the platform's.
+		if !isUpdate {
+			return false
+		}
+	}
+	return !isUpdate || change.Old.Hash != change.New.Hash
+}
+
+func (c *comparison) markOf(change snapshot.Change) string {
+	switch {
+	case change.Old == nil && !isUnreadable(c.old.input, change.Ref()):
+		return added
+	case change.New == nil && !isUnreadable(c.now.input, change.Ref()):
+		return removed
+	}
+	return changed
+}
+
+// isUnreadable reports whether an object that a snapshot lacks exists with an error.
+func isUnreadable(s *snapshot.Snapshot, ref snapshot.Ref) bool {
+	return slices.ContainsFunc(s.Findings(), func(d snapshot.Diagnostic) bool { return d.Object == ref })
+}
+
+func (c *comparison) addObject(mark string, ref snapshot.Ref) {
+	e := edit{mark: mark, name: ref.String(), author: c.teamOf(ref.Namespace)}
+	e.about = e.author
+	if ref.GroupKind() == tenancy.Kind {
+		e.about = grid.Team{Tenant: ref.Name}
+	}
+	c.edits = append(c.edits, e)
+}
+
+// policyName identifies a policy. object is zero for a package that no Policy names.
+type policyName struct {
+	id     string
+	object snapshot.Ref
+}
+
+func (c *comparison) addPolicies() {
+	for name, mark := range differences(policyRevisions(c.old.policies), policyRevisions(c.now.policies)) {
+		c.changesRules = true
+		if c.hasObject(name.object) {
+			c.addObject(mark, name.object)
+		} else {
+			c.edits = append(c.edits, edit{mark: mark, name: "policy " + name.id + " of --policies"})
+		}
+	}
+}
+
+// hasObject reports whether a Policy comes from the gateway's source, and not from --policies.
+func (c *comparison) hasObject(ref snapshot.Ref) bool {
+	kind := ref.GroupKind()
+	return c.old.input.Get(kind, ref.Namespace, ref.Name) != nil || c.now.input.Get(kind, ref.Namespace, ref.Name) != nil
+}
+
+func policyRevisions(s *engine.Set) map[policyName]string {
+	revisions := map[policyName]string{}
+	for _, p := range s.Policies {
+		name, revision := policyName{id: p.ID}, p.Revision
+		if p.Object != nil {
+			revision += p.Object.Hash.String()
+			name.object = p.Object.Ref
+		}
+		revisions[name] = revision
+	}
+	return revisions
+}
+
+// differences returns the mark of each key whose value differs.
+func differences[K comparable](old, now map[K]string) map[K]string {
+	marks := map[K]string{}
+	for key := range old {
+		if _, stays := now[key]; !stays {
+			marks[key] = removed
+		}
+	}
+	for key, value := range now {
+		switch before, existed := old[key]; {
+		case !existed:
+			marks[key] = added
+		case before != value:
+			marks[key] = changed
+		}
+	}
+	return marks
+}
+
+// tenantOf returns the name of a namespace's Tenant, or "".
+func (c *comparison) tenantOf(namespace string) string {
+	grants := c.now.result.Intermediate.Grants
+	if grants == nil || grants.Owner(namespace).Tenant == nil {
+		return ""
+	}
+	return grants.Owner(namespace).Tenant.Name
+}
+
+// teamOf returns the zero team for the platform's namespaces and for cluster-scoped objects.
+func (c *comparison) teamOf(namespace string) grid.Team {
+	if namespace == "" || slices.Contains(c.platformNamespaces, namespace) {
+		return grid.Team{}
+	}
+	return grid.TeamOf(c.tenantOf(namespace), namespace)
+}
+
+// label returns "" for the platform.
+func label(team grid.Team) string {
+	if team == (grid.Team{}) {
+		return ""
+	}
+	return team.String()
+}
+
+// onlyTenant returns the Tenant that has made all edits, or "" if anything else can have caused the step.
+func (c *comparison) onlyTenant() string {
+	before := c.old.result.Intermediate
+	hasExpired := !before.Expiry.IsZero() && !c.now.at.Before(before.Expiry)
+	if len(c.edits) == 0 || hasExpired || !before.Grants.Equal(c.now.result.Intermediate.Grants) {
+		return ""
+	}
+	author := c.edits[0].author
+	if slices.ContainsFunc(c.edits, func(e edit) bool { return e.author != author }) {
+		return ""
+	}
+	return author.Tenant
+}
+
+// describe returns false for a step without an effect, such as a new Service that no route uses, or the rotation of JWT keys.
+func (c *comparison) describe() (change Change, hasEffect bool) {
+	old, now := c.old.result, c.now.result
+	change = Change{Time: c.now.at, Cause: Team, Stopped: c.routes(c.stopped), Started: c.routes(c.started)}
+	for _, drain := range plan.Drains(old.Program, now.Program) {
+		change.Drains.add(Item{Text: drain.Place()})
+	}
+	resources := changedResources(old.Resources, now.Resources)
+	affectsTraffic := len(c.stopped)+len(c.started)+len(change.Drains.First) > 0
+	isEffectiveEdit := len(c.edits) > 0 && len(resources) > 0
+	if !affectsTraffic && !isEffectiveEdit && !c.changesRules {
+		return change, false
+	}
+	teams := map[string]bool{}
+	for _, e := range c.edits {
+		change.Objects.add(Item{Text: e.mark + " " + e.name, Team: label(e.about)})
+		if !e.isByPlatform() {
+			teams[label(e.author)] = true
+		}
+	}
+	change.Teams = slices.Sorted(maps.Keys(teams))
+	// Without an edit, the cause is unknown. An example is an exception that expires.
+	if len(c.edits) == 0 || c.edits[0].isByPlatform() {
+		change.Cause = Platform
+		change.Resources = resources
+		change.Settings = c.settings()
+	}
+	return change, true
+}
+
+func (c *comparison) routes(refs []snapshot.Ref) (routes Excerpt) {
+	for _, ref := range refs {
+		routes.add(Item{Text: ref.String(), Team: label(c.teamOf(ref.Namespace))})
+	}
+	return routes
+}
+
+// settings formats the changed settings at once, because keeping them would keep both results in memory. It visits every route.
+func (c *comparison) settings() (lines Excerpt) {
+	changes := plan.Compare(c.old.result, c.now.result)
+	plan.NameTeams(changes, c.tenantOf)
+	for _, setting := range changes {
+		lines.add(Item{Text: setting.Summary()})
+	}
+	return lines
+}
+
+var resourceNouns = map[string]string{
+	ir.TypeListener: "listener", ir.TypeRouteConfig: "route configuration", ir.TypeCluster: "cluster", ir.TypeSecret: "secret",
+}
+
+// changedResources returns texts such as "57 clusters".
+func changedResources(old, now ir.ResourceSet) (texts []string) {
+	counts := map[string]int{}
+	types := ir.ResourceSet{}
+	maps.Copy(types, old)
+	maps.Copy(types, now)
+	delete(types, ir.TypeEndpoint) // Endpoints change without an edit.
+	for typeURL := range types {
+		for before, after := range ir.Changes(old[typeURL], now[typeURL]) {
+			if before == nil || after == nil || before.Version != after.Version {
+				counts[cmp.Or(resourceNouns[typeURL], "other Envoy resource")]++
+			}
+		}
+	}
+	for _, noun := range slices.Sorted(maps.Keys(counts)) {
+		texts = append(texts, report.Count(counts[noun], noun))
+	}
+	return texts
+}

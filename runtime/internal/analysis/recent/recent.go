@@ -1,0 +1,218 @@
+// Package recent lists the last changes of a running gateway: their authors, their objects and their effects. It also knows which
+// routes are served, and whose change has stopped the others.
+package recent
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators"
+)
+
+// Each cause has its own bound, so that teams cannot push the platform's changes out of the list.
+const maxPlatformChanges, maxTeamChanges = 20, 50
+
+// The causes of a change or a stop, as metrics name them.
+const (
+	Platform = "platform"
+	Team     = "team"
+)
+
+// Modules are the translators of the gateway's compiler.
+type Modules interface {
+	// CompiledRevisions identifies the code and configuration of each translator in the last compile, by its name.
+	CompiledRevisions() map[string]string
+}
+
+// Options configure a History.
+type Options struct {
+	PlatformNamespaces []string
+	// Modules may be nil.
+	Modules Modules
+	Log     *slog.Logger
+}
+
+// publication is a published result with the inputs that it was compiled from.
+type publication struct {
+	at time.Time
+	// input has no fallbacks. In the result's snapshots, the victims of a Policy look edited or deleted.
+	input    *snapshot.Snapshot
+	result   *translators.Result
+	policies *engine.Set
+	modules  map[string]string
+}
+
+// History follows the publications of a gateway. It keeps only the newest result, and texts about the earlier ones.
+type History struct {
+	options Options
+	pending atomic.Pointer[publication]
+	wake    chan struct{}
+
+	// mu guards the remaining fields. The compiler's goroutine never takes it.
+	mu      sync.Mutex
+	last    *publication
+	tracker serving.Tracker
+	// served and stopCauses are replaced, and never modified, because Routes returns them.
+	served     map[snapshot.Ref]bool
+	stopCauses map[snapshot.Ref]string
+	list       List
+}
+
+// New returns an empty history. Call Run to start it.
+func New(o Options) *History {
+	return &History{options: o, wake: make(chan struct{}, 1), list: List{Since: time.Now(), Changes: []Change{}}}
+}
+
+// Add queues a published result without blocking. It replaces one that is still queued, and both then count as one change. Call it
+// between two compiles. h may be nil.
+func (h *History) Add(input *snapshot.Snapshot, r *translators.Result) {
+	if h == nil {
+		return
+	}
+	p := &publication{at: time.Now(), input: input, result: r, policies: &engine.Set{}}
+	if admitter := coverage.AdmitterOf(r); admitter != nil && admitter.Set() != nil {
+		p.policies = admitter.Set()
+	}
+	if h.options.Modules != nil {
+		p.modules = h.options.Modules.CompiledRevisions()
+	}
+	h.pending.Store(p)
+	wakeup.Signal(h.wake)
+}
+
+// Run records the queued results until ctx ends.
+func (h *History) Run(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-h.wake:
+			h.mu.Lock()
+			h.recordPending()
+			h.mu.Unlock()
+		}
+	}
+}
+
+// List returns the recent changes.
+func (h *History) List() List {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.recordPending()
+	return List{Since: h.list.Since, Changes: slices.Clone(h.list.Changes)}
+}
+
+// Routes describes the route objects of the last result.
+type Routes struct {
+	// Served is the result of serving.Tracker.Served.
+	Served map[snapshot.Ref]bool
+	// StopCauses has Platform or Team for each route that this process saw stop, and that is still stopped.
+	StopCauses map[snapshot.Ref]string
+	Backends   []serving.Backend
+}
+
+// Routes returns the zero value before the first result.
+func (h *History) Routes() Routes {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.recordPending()
+	if h.last == nil {
+		return Routes{}
+	}
+	return Routes{Served: h.served, StopCauses: h.stopCauses, Backends: h.tracker.Backends()}
+}
+
+// recordPending compares the queued result with the last one. Readers call it too, so that they never lag behind the gateway.
+func (h *History) recordPending() {
+	now := h.pending.Swap(nil)
+	if now == nil {
+		return
+	}
+	defer h.recoverFromPanic()
+	old, servedBefore := h.last, h.served
+	h.last = now
+	affected := h.tracker.Update(now.result, now.result.Diagnostics)
+	var stopped, started []snapshot.Ref
+	if !h.tracker.StillServes(servedBefore, affected) {
+		h.served = h.tracker.Served()
+		stopped = servedOnlyIn(servedBefore, h.served)
+		started = servedOnlyIn(h.served, servedBefore)
+	}
+	if old == nil {
+		return
+	}
+	c := comparison{old: old, now: now, platformNamespaces: h.options.PlatformNamespaces, stopped: stopped, started: started}
+	c.findEdits()
+	h.updateStopCauses(&c)
+	if change, hasEffect := c.describe(); hasEffect {
+		h.append(change)
+	}
+}
+
+// recoverFromPanic keeps a fault in the description of a change from stopping the gateway. The next result starts a new comparison.
+func (h *History) recoverFromPanic() {
+	if reason := recover(); reason != nil {
+		h.options.Log.Error("cannot describe the change", "panic", reason)
+		h.tracker = serving.Tracker{}
+		h.last = nil
+	}
+}
+
+// servedOnlyIn returns the routes that a serves and b does not, sorted.
+func servedOnlyIn(a, b map[snapshot.Ref]bool) (routes []snapshot.Ref) {
+	for route, isServed := range a {
+		if isServed && !b[route] {
+			routes = append(routes, route)
+		}
+	}
+	slices.SortFunc(routes, snapshot.Ref.Compare)
+	return routes
+}
+
+func (h *History) updateStopCauses(c *comparison) {
+	causes := map[snapshot.Ref]string{}
+	isStopped := func(route snapshot.Ref) bool {
+		isServed, exists := h.served[route]
+		return exists && !isServed
+	}
+	for route, cause := range h.stopCauses {
+		if isStopped(route) {
+			causes[route] = cause
+		}
+	}
+	author := c.onlyTenant()
+	for _, route := range c.stopped {
+		switch {
+		case !isStopped(route):
+		case author != "" && c.tenantOf(route.Namespace) == author:
+			causes[route] = Team
+		default:
+			causes[route] = Platform
+		}
+	}
+	h.stopCauses = causes
+}
+
+func (h *History) append(change Change) {
+	h.options.Log.Info("configuration changed", "by", change.Authors(), "objects", change.Objects.String(),
+		"effects", strings.Join(change.Effects(), " | "))
+	room := map[string]int{Platform: maxPlatformChanges, Team: maxTeamChanges}
+	var kept []Change
+	for _, c := range slices.Concat([]Change{change}, h.list.Changes) {
+		if room[c.Cause] > 0 {
+			room[c.Cause]--
+			kept = append(kept, c)
+		}
+	}
+	h.list.Changes = kept
+}

@@ -1,0 +1,205 @@
+package recent_test
+
+import (
+	"fmt"
+	"log/slog"
+	"maps"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"weak"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/recent"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
+	"github.com/chancery-gateway/chancery/runtime/settings"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
+	"github.com/chancery-gateway/chancery/translators"
+)
+
+// gateway publishes the edits of a site with the Tenants shop and blog, and the namespace wiki without one.
+type gateway struct {
+	*recent.History
+	t         *testing.T
+	evaluator evaluate.Evaluator
+	objects   *snapshot.Snapshot
+	modules   map[string]string
+	log       strings.Builder
+}
+
+func (g *gateway) CompiledRevisions() map[string]string { return maps.Clone(g.modules) }
+
+func route(namespace, gateway, path string) string {
+	return objecttest.Manifest("HTTPRoute", namespace+"/web", fmt.Sprintf(
+		"parentRefs: [{name: %s, namespace: edge}], hostnames: [%s.test], rules: [{matches: [{path: {value: %s}}], backendRefs: [{name: web, port: 80}]}]", gateway, namespace, path))
+}
+
+func service(namespace string) string {
+	return objecttest.Manifest("Service", namespace+"/web", "ports: [{port: 80}]")
+}
+
+func tenant(name string) string {
+	return objecttest.Manifest("Tenant", "/"+name, fmt.Sprintf("owner: o, namespaces: [%s], hosts: [%[1]s.test]", name))
+}
+
+func listener(port int) string {
+	return objecttest.Manifest("Gateway", "edge/g", fmt.Sprintf(
+		"gatewayClassName: c, listeners: [{name: http, port: %d, protocol: HTTP, allowedRoutes: {namespaces: {from: All}}}]", port))
+}
+
+func onGateway(spec string) string {
+	return objecttest.Manifest("RoutePolicy", "edge/all", "targetRefs: [{group: gateway.networking.k8s.io, kind: Gateway, name: g}], "+spec)
+}
+
+func start(t *testing.T) *gateway {
+	s, err := settings.FromValues(map[string]string{"namespace": "edge"}, "test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	config, fallback := evaluate.Config{Settings: s, Point: "compile", Shared: &evaluate.Shared{}}.Fork(nil)
+	g := &gateway{t: t, objects: snapshot.Empty(), evaluator: evaluate.Evaluator{Compiler: config.NewCompiler(), Fallback: fallback}}
+	g.History = recent.New(recent.Options{PlatformNamespaces: []string{"edge"}, Modules: g, Log: slog.New(slog.NewTextHandler(&g.log, nil))})
+	site := []string{objecttest.Manifest("GatewayClass", "/c", "controllerName: chancery.dev/gateway-controller"), listener(8080), tenant("shop"), tenant("blog")}
+	for _, namespace := range []string{"shop", "blog", "wiki"} {
+		site = append(site, service(namespace), route(namespace, "g", "/"))
+	}
+	g.publish(site...)
+	return g
+}
+
+// publish applies manifests in one step, and deletes those that start with "!".
+func (g *gateway) publish(manifests ...string) *translators.Result {
+	var put []*snapshot.Object
+	var remove []snapshot.Ref
+	for _, text := range manifests {
+		if text, isDeleted := strings.CutPrefix(text, "!"); isDeleted {
+			remove = append(remove, objecttest.Decode(g.t, text).Ref)
+		} else {
+			put = append(put, objecttest.Decode(g.t, text))
+		}
+	}
+	g.objects = g.objects.Derive(put, remove, nil)
+	r, err := g.evaluator.Evaluate(g.t.Context(), g.objects)
+	if err != nil {
+		g.t.Fatal(err)
+	}
+	g.Add(g.objects, r)
+	g.List()
+	return r
+}
+
+// entries returns the list, with one line for each change.
+func (g *gateway) entries() (lines []string) {
+	for _, c := range g.List().Changes {
+		lines = append(lines, strings.Join(append([]string{c.Authors(), c.Title()}, c.Effects()...), " | "))
+	}
+	return lines
+}
+
+func (g *gateway) stops() (causes []string) {
+	for ref, cause := range g.Routes().StopCauses {
+		causes = append(causes, ref.Namespace+" "+cause)
+	}
+	slices.Sort(causes)
+	return causes
+}
+
+func TestChangeHasItsAuthorAndEffects(t *testing.T) {
+	t.Parallel()
+	const denyShop = `rego: "package chancery.route.names\ndeny contains \"reserved\" if \"shop.test\" in input.route.hosts"`
+	for name, c := range map[string]struct {
+		edits []string
+		entry string
+		stops []string
+	}{
+		"a team's path":      {[]string{route("shop", "g", "/new")}, "shop | ~ HTTPRoute/shop/web", nil},
+		"a team's Service":   {[]string{"!" + service("shop")}, "shop | - Service/shop/web | stops HTTPRoute/shop/web", []string{"shop team"}},
+		"a team's typo":      {[]string{route("shop", "typo", "/")}, "shop | ~ HTTPRoute/shop/web | stops HTTPRoute/shop/web", []string{"shop team"}},
+		"a deleted route":    {[]string{"!" + route("shop", "g", "/")}, "shop | - HTTPRoute/shop/web | stops HTTPRoute/shop/web", nil},
+		"a team sans Tenant": {[]string{"!" + service("wiki")}, "namespace wiki | - Service/wiki/web | stops HTTPRoute/wiki/web", []string{"wiki platform"}},
+		"two teams": {[]string{"!" + service("shop"), route("blog", "g", "/new")},
+			"blog and shop | ~ HTTPRoute/blog/web, - Service/shop/web | stops HTTPRoute/shop/web", []string{"shop platform"}},
+		"a new team": {[]string{"{apiVersion: v1, kind: Namespace, metadata: {name: mail}}", service("mail"), route("mail", "g", "/")},
+			"namespace mail | + HTTPRoute/mail/web, + Service/mail/web | starts HTTPRoute/mail/web", nil},
+		"an address list": {[]string{onGateway("ipAllow: [192.0.2.0/24]")},
+			"platform | + RoutePolicy/edge/all | ipAllow: (unset) -> 192.0.2.0/24 on 3 routes of 3 teams; can reject requests", nil},
+		"a credential": {[]string{onGateway("requestHeaders: {set: {x-key: open-sesame}}")},
+			"platform | + RoutePolicy/edge/all | requestHeaders.set.x-key: (unset) -> (hidden) on 3 routes of 3 teams", nil},
+		"a Policy, whose victim is not edited": {[]string{objecttest.Manifest("Policy", "edge/names", denyShop)},
+			"platform | + Policy/edge/names | stops HTTPRoute/shop/web | listeners: port 8080 -> (unset) on 1 route of 1 team; can reject requests", []string{"shop platform"}},
+		"an unused Service": {[]string{service("mail")}, "", nil},
+		"endpoints": {[]string{"{apiVersion: discovery.k8s.io/v1, kind: EndpointSlice, metadata: {name: web, namespace: shop, labels: {kubernetes.io/service-name: web}}," +
+			" addressType: IPv4, ports: [{port: 80}], endpoints: [{addresses: [192.0.2.1]}]}"}, "", nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			g := start(t)
+			g.publish(c.edits...)
+			if got := strings.Join(g.entries(), "\n"); got != c.entry {
+				t.Errorf("got  %s\nwant %s", got, c.entry)
+			}
+			if got := g.stops(); !slices.Equal(got, c.stops) {
+				t.Errorf("the stops are %q, want %q", got, c.stops)
+			}
+			if lines := strings.Count(g.log.String(), "\n"); lines != len(g.entries()) {
+				t.Errorf("the log has %d lines: %s", lines, &g.log)
+			}
+		})
+	}
+}
+
+func TestMovedListenerDrains(t *testing.T) {
+	t.Parallel()
+	g := start(t)
+	g.publish(listener(8081))
+	if got := g.entries(); len(got) != 1 || !strings.Contains(got[0], "| drains listener ") {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestStopKeepsItsCauseUntilTheRouteIsServed(t *testing.T) {
+	t.Parallel()
+	g := start(t)
+	g.publish("!" + service("shop"))
+	g.publish(onGateway("timeouts: {request: 5s}"))
+	if got := g.stops(); !slices.Equal(got, []string{"shop team"}) {
+		t.Errorf("after another change, the stops are %q", got)
+	}
+	g.publish(service("shop"))
+	if got := g.entries()[0]; g.stops() != nil || got != "shop | + Service/shop/web | starts HTTPRoute/shop/web" {
+		t.Errorf("the stops are %q after %q", g.stops(), got)
+	}
+}
+
+func TestTranslatorThatGoesLiveWithATeamsEditPages(t *testing.T) {
+	t.Parallel()
+	g := start(t)
+	g.modules = map[string]string{"edge/tls": "1", "greeter": "1"}
+	g.publish("!" + service("shop"))
+	const want = "platform and shop | + Translator/edge/tls, + Wasm module greeter, - Service/shop/web | stops HTTPRoute/shop/web"
+	if got := g.entries()[0]; !strings.HasPrefix(got, want) || !slices.Equal(g.stops(), []string{"shop platform"}) {
+		t.Errorf("got %q with the stops %q", got, g.stops())
+	}
+}
+
+func TestTeamsCannotPushOutThePlatformsChange(t *testing.T) {
+	t.Parallel()
+	g := start(t)
+	old := weak.Make(g.publish(onGateway("timeouts: {request: 5s}")))
+	for i := range 60 {
+		g.publish(route("shop", "g", fmt.Sprint("/", i)))
+	}
+	var text strings.Builder
+	if err := g.List().Write(&text); err != nil {
+		t.Fatal(err)
+	}
+	if len(g.entries()) != 51 || strings.Count(text.String(), "~ HTTPRoute/shop/web") != 9 || !strings.Contains(text.String(), "platform  + RoutePolicy/edge/all\n      timeouts.request") {
+		t.Errorf("%d changes are kept, and these are printed:\n%s", len(g.entries()), &text)
+	}
+	runtime.GC()
+	if old.Value() != nil {
+		t.Error("the list keeps an old result in memory")
+	}
+	runtime.KeepAlive(g)
+}
