@@ -122,6 +122,11 @@ type Written struct {
 	Created []string `json:"-"`
 	// NewParent is the outermost parent of the field that a Rego translator created for it, or "".
 	NewParent string `json:"-"`
+	// Before and After are the field's values in an Envoy resource, or nil if it is absent. They can hold credentials.
+	Before, After json.RawMessage `json:"-"`
+	// Landmarks identify the value at each segment of Path in such a resource, as it was before the write: an object with its name,
+	// match, header and type, null for the end of a list, or nil.
+	Landmarks []json.RawMessage `json:"-"`
 }
 
 // extensionState holds the results of extensions between compiles.

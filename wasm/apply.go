@@ -36,6 +36,11 @@ type Write struct {
 	Created []string
 	// NewParent is the outermost parent of the field that a Rego translator created for it, or "".
 	NewParent string
+	// Before and After are the field's values in an Envoy resource, or nil if it is absent. They can hold credentials.
+	Before, After json.RawMessage
+	// Landmarks identify the value at each segment of Path in such a resource, as it was before the write: an object with its name,
+	// match, header and type, null for the end of a list, or nil.
+	Landmarks []json.RawMessage
 
 	path     jsonpatch.Pointer
 	priority int
@@ -65,21 +70,6 @@ type scope struct {
 	isRego bool
 	// keepsValues is Spec.KeepValues.
 	keepsValues bool
-}
-
-// valueChange holds Write.Old and Write.New.
-type valueChange struct{ before, after json.RawMessage }
-
-// changeOf returns the values that a step is about to overwrite and to write.
-func (s *scope) changeOf(doc any, step abi.Step, at jsonpatch.Pointer, value any) (c valueChange) {
-	if !s.keepsValues {
-		return c
-	}
-	c.before = jsonpatch.Overwritten(doc, string(step.Op), at)
-	if step.Op != abi.Remove {
-		c.after = jsonpatch.Append(nil, value)
-	}
-	return c
 }
 
 // mask is an abi.Scope with parsed field pointers.
@@ -194,6 +184,7 @@ func apply(ctx context.Context, items []abi.Item, operations []abi.Operation, s 
 					return nil, nil, fail("origin: the unit has no %s", itemKey{o.Origin.Kind, o.Origin.Namespace, o.Origin.Name})
 				}
 				fields = jsonpatch.Leaves(doc, nil)
+				changes = []valueChange{{after: o.Value}}
 			} else {
 				before, err := jsonpatch.Decode(item.Value)
 				if err != nil {
@@ -206,9 +197,7 @@ func apply(ctx context.Context, items []abi.Item, operations []abi.Operation, s 
 				for _, f := range fields {
 					created.record(k, before, f, jsonpatch.At(doc, f))
 				}
-				for i := 0; s.keepsValues && i < len(fields); i++ {
-					changes = append(changes, valueChange{jsonpatch.ValueAt(before, fields[i]), jsonpatch.ValueAt(doc, fields[i])})
-				}
+				changes = s.changesBetween(k, before, doc, fields)
 			}
 			documents[k] = doc
 			current[k] = abi.Item{Kind: o.Kind, Namespace: o.Namespace, Name: o.Name}
@@ -229,7 +218,7 @@ func apply(ctx context.Context, items []abi.Item, operations []abi.Operation, s 
 				if err == nil && step.Value != nil {
 					value, err = jsonpatch.Decode(step.Value)
 				}
-				change := s.changeOf(doc, step, at, value)
+				change := s.changeOf(k, doc, step, at, value)
 				if err == nil {
 					created.record(k, doc, at, value)
 					doc, err = jsonpatch.Apply(doc, string(step.Op), at, value)
@@ -268,8 +257,7 @@ func apply(ctx context.Context, items []abi.Item, operations []abi.Operation, s 
 		for i, f := range fields {
 			w := Write{Kind: o.Kind, Namespace: o.Namespace, Name: o.Name, Path: f.String(), Op: o.Op, Reason: o.Reason, Origin: o.Origin, path: f}
 			if i < len(changes) {
-				w.Old = changes[i].before
-				w.New = changes[i].after
+				s.recordChange(&w, changes[i])
 			}
 			w.Created = created.take(w.Path)
 			w.NewParent = newParents[i]

@@ -70,7 +70,7 @@ func Results(a, b *translators.Result) *Report {
 		r.describe(&r.Routes[i])
 	}
 	r.Resources = diff(resourceVersions(a.Resources), resourceVersions(b.Resources))
-	r.Drains = drains(a.Program, b.Program)
+	r.Drains = exported(plan.DrainsWithPatches(a, b))
 	return r
 }
 
@@ -228,9 +228,9 @@ func resourceVersions(set ir.ResourceSet) map[string]string {
 	return all
 }
 
-func drains(a, b *ir.Program) []Drain {
+func exported(drains []plan.Drain) []Drain {
 	all := []Drain{}
-	for _, d := range plan.Drains(a, b) {
+	for _, d := range drains {
 		all = append(all, Drain(d))
 	}
 	return all

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
 	"github.com/chancery-gateway/chancery/runtime/trace"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
@@ -26,7 +27,7 @@ type Effects struct {
 // both programs share are skipped by comparing pointers.
 func Of(a, b *ir.Program, about snapshot.Ref) *Effects {
 	e := &effectCollector{about: about, groups: map[string]*group{}, compared: map[[2]*ir.VirtualHost]bool{}}
-	e.out.Drains = drains(a, b)
+	e.out.Drains = exported(plan.Drains(a, b))
 	e.compareChains(a, b)
 	for _, rc := range b.RouteConfigs {
 		e.compareRouteConfigs(ir.Find(a.RouteConfigs, rc.Name), rc)

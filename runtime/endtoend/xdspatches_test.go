@@ -109,7 +109,7 @@ func (s *patchedSite) reachesAdmin() bool {
 	return statuses[0] == http.StatusOK && s.admin.hits.Load() > before
 }
 
-const uncomparedPatch = "Wasm module m may edit Envoy resources differently"
+const uncomparedPatch = "translator m may edit Envoy resources differently"
 
 func TestReviewFailsForUnlistedFieldsThatOpenARoute(t *testing.T) {
 	t.Parallel()
@@ -147,7 +147,7 @@ func TestReviewFailsForUnlistedFieldsThatOpenARoute(t *testing.T) {
 			s.write("modules/m.wasm", string(p.module("1.0.0")))
 			s.serve()
 			testenv.Eventually(t, "a request without a key at the guarded backend", s.reachesAdmin)
-			s.expect("review in --base HEAD", 1, p.path)
+			s.expect("review in --base HEAD", 1, "translator m ")
 		})
 	}
 }
@@ -168,7 +168,7 @@ func TestHarmlessPatchChangesNoCheck(t *testing.T) {
 	s.write("modules/m.wasm", string(replyPatch.module("1.0.0")))
 	s.expect("review in --base HEAD", 1, uncomparedPatch)
 	s.expect("test in --tests tests/a.yaml", 2, "localReplyConfig")
-	s.expect("routes in", 0, "Wasm module edits xDS")
+	s.expect("routes in", 0, "unknown (patched by translator m)")
 }
 
 func TestReviewOfChangedSettings(t *testing.T) {

@@ -121,6 +121,7 @@ func (r *run) Emit(_ *snapshot.Snapshot, set ir.ResourceSet) (ir.ResourceSet, []
 	input := n.split(set, r.UsesOnlyHeads())
 	units := n.units(r.inputs.program, input, read)
 	found := phase[*ir.Resource]{name: abi.XDS, decode: decodeResources, closed: closedResources}.run(r, r.inputs.program, units)
+	found = append(found, r.writesBeyondGrants(units)...)
 	r.emitted = units
 	n.advanceHosts(units)
 	touched := map[string]bool{}

@@ -262,8 +262,8 @@ func TestRegoThatCreatesProtocolOptionsIsNotHarmless(t *testing.T) {
 	toHTTP2 := set(window, "65536") + `mutate contains {"op": "remove", "path": "` + options + `/explicitHttpConfig/httpProtocolOptions"}`
 	for rules, want := range map[string]bool{set("/upstreamConnectionOptions/tcpKeepalive/keepaliveTime", "7"): false, toHTTP2: true} {
 		r := startRego(t, t.TempDir(), nil).settled(regoTranslator("t", "", "writes: [{kind: "+regoCluster+"}]", rules))
-		writes := xdswrites.MayWidenAccess(r)
-		hasWindow := slices.ContainsFunc(writes, func(w translators.Written) bool { return w.Path == window })
+		writes := xdswrites.NewIndex(r).Select((*xdswrites.Patch).MayWiden).All()
+		hasWindow := slices.ContainsFunc(writes, func(p *xdswrites.Patch) bool { return p.Path == window })
 		if len(r.Written) == 0 || hasWindow != want || len(writes) > 0 != want {
 			t.Errorf("with %s, these writes are not harmless: %v", rules, writes)
 		}

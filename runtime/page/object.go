@@ -8,6 +8,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/grid"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
+	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/runtime/trace"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -75,7 +76,7 @@ func (v *view) follow(name string, policies []policyRow) *object {
 			}
 			f.Backends = v.backendRows(v.Summary.backends, isOwn)
 		}
-		if found.IsRoute() || f.State != "" {
+		if found.IsRoute() || f.State != "" || found.GroupKind() == modules.KindTranslator {
 			v.addRules(&f, refs)
 		} else {
 			v.addNodes(&f, found)
@@ -129,6 +130,9 @@ func (v *view) addRules(f *followed, refs []snapshot.Ref) {
 			f.Listeners = append(f.Listeners, r)
 		} else {
 			r.Path = v.rulePath(s, f.Backends)
+			if s.Object != refs[0] { // as in the view of a Translator
+				r.Path[3].Sources = sources([]snapshot.Ref{s.Object})
+			}
 			rules = append(rules, r)
 		}
 	}

@@ -207,7 +207,7 @@ func (t *Object) Write(w io.Writer, colour bool) error {
 			b.WriteString("      with " + strings.Join(n.With, ", ") + "\n")
 		}
 	}
-	if len(t.Nodes) == 0 {
+	if len(t.Nodes)+len(t.Settings) == 0 {
 		b.WriteString("  generates no configuration\n")
 	}
 	for _, m := range t.Made {
@@ -220,7 +220,7 @@ func (t *Object) Write(w io.Writer, colour bool) error {
 			reportformat.Linef(&b, "%s", head)
 			last = head
 		}
-		if w.Path != "" {
+		if w.Path != "" && w.Phase != "xds" { // The settings have those fields, without positions in Envoy's lists.
 			reportformat.Linef(&b, "    %s", w.Path)
 		}
 	}

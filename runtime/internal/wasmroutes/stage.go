@@ -237,5 +237,6 @@ func Written(w wasm.Write, p abi.Phase, unit string, objects []snapshot.Ref) tra
 	return translators.Written{
 		Module: w.Module, Digest: w.Digest.String(), Phase: string(p), Kind: w.Kind, Namespace: w.Namespace, Name: w.Name, Unit: unit, Path: w.Path,
 		Op: string(w.Op), Reason: w.Reason, Objects: objects, Old: w.Old, New: w.New, Settings: w.Settings, Created: w.Created, NewParent: w.NewParent,
+		Before: w.Before, After: w.After, Landmarks: w.Landmarks,
 	}
 }

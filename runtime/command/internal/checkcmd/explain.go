@@ -239,6 +239,9 @@ func writeTrace(sess *session.Session, t *requestTrace, answersFirst bool) error
 	for _, note := range t.Unchecked {
 		text += reportformat.Yellow.Paint("not checked: ", colored) + cli.Printable(note) + "\n"
 	}
+	if len(t.Ignored) > 0 {
+		text += reportformat.Yellow.Paint("assumed: ", colored) + cli.Printable(routetest.IgnoredText(t.Ignored)) + "\n"
+	}
 	answer := verdictColor(t).Paint("verdict: ", colored) + cli.Printable(t.Verdict.String()) + "\n"
 	for _, p := range t.Problems {
 		answer += reportformat.Red.Paint("problem: ", colored) + cli.Printable(p) + "\n"

@@ -61,8 +61,8 @@ type lister struct {
 	program *ir.Program
 	// unchecked has the route objects whose guards may differ from the program's.
 	unchecked map[snapshot.Ref]bool
-	// editsXDS is set if a Wasm module writes an Envoy field that can remove a guard.
-	editsXDS bool
+	// patchedBy names a translator for each object on whose way a patch can remove a guard.
+	patchedBy map[snapshot.Ref]string
 	// problems names a gap or error of each object that has one.
 	problems map[snapshot.Ref]string
 }
@@ -70,7 +70,7 @@ type lister struct {
 // List returns the routes of a result.
 func List(in *preview.Result) []Route {
 	l := lister{Result: in, program: in.Effective(), unchecked: in.UncheckedRoutes(), problems: problemsOf(in)}
-	l.editsXDS = len(xdswrites.MayWidenAccess(in.Result)) > 0
+	l.patchedBy = patchedObjects(xdswrites.NewIndex(in.Result), l.program)
 	rows := slices.Concat(l.httpRoutes(), l.streams())
 	return append(rows, l.missingFrom(rows)...)
 }
@@ -253,8 +253,8 @@ func (l lister) withObject(row Route, origin snapshot.Ref) Route {
 	switch {
 	case l.unchecked[origin], l.unchecked[row.ref]:
 		row.Access, row.whyUnknown = unknown, cmp.Or(problem, "not translated")
-	case l.editsXDS && row.Access == authenticated:
-		row.Access, row.whyUnknown = unknown, "Wasm module edits xDS"
+	case l.patchedBy[origin] != "" && row.Access == authenticated:
+		row.Access, row.whyUnknown = unknown, "patched by translator "+l.patchedBy[origin]
 	case row.Access == unknown:
 		row.whyUnknown = cmp.Or(problem, row.whyUnknown)
 	}

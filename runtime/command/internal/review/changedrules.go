@@ -12,6 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/compare"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
+	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -52,7 +53,7 @@ func digestsOf(root, path string) map[string]string {
 func (r *reviewer) addRuleObjects(old, now *preview.Result) {
 	hashesOf := func(side *preview.Result) map[string]string {
 		hashes := map[string]string{}
-		for _, kind := range []snapshot.GroupKind{policy.KindPolicy, policy.KindException, policy.KindTenant} {
+		for _, kind := range []snapshot.GroupKind{policy.KindPolicy, policy.KindException, policy.KindTenant, modules.KindTranslator} {
 			for o := range side.Input.List(kind) {
 				hashes[o.Ref.String()] = o.Hash.String()
 			}

@@ -91,6 +91,7 @@ type Comparer struct {
 	removal         *removalSearch           // set by Removed
 	detailed        bool                     // set by Diff
 	baseObjects     *snapshot.Snapshot       // set by Diff
+	patches         patchPair                // set by Diff
 	rules           map[hostRules]*ruleTable // during one comparison
 	indexed         routesByHost             // the last result of indexByHost
 }
@@ -112,14 +113,15 @@ func (c *Comparer) Compare(base, next *ir.Program) []Widening {
 	credentials, backends := newCredentials(base, next), changedBackends(base, next)
 	// A listener that only the baseline has cannot widen access.
 	for _, l := range next.Listeners {
-		was := side{program: base, listener: counterpart(base, l)}
-		now := side{program: next, listener: l}
+		was := side{program: base, listener: counterpart(base, l), patches: c.patches.base}
+		now := side{program: next, listener: l, patches: c.patches.next}
 		for _, conn := range connections(was, now) {
 			conn.newCredentials, conn.changedBackends = credentials, backends
 			if c.detailed { // It needs a review, but is no reason to close a port.
 				conn.weakenings = appendFound(conn.weakenings, conn.forwardedWeakening())
 			}
-			conn.sameChainGuards = conn.keepsChainGuards()
+			conn.sameChainGuards = conn.keepsChainGuards() && c.patches.areEqual()
+			c.patches.checkUnrouted(conn)
 			conn.removal = c.removal
 			conn.detailed, conn.baseObjects = c.detailed, c.baseObjects
 			conn.policyChanges = c.PolicyChanges

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/xdswrites"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -63,6 +64,9 @@ func (r servedRoute) guardKey() string {
 		}
 		parts = append(parts, kind, config, f.SkipFrom, f.AwaitedLists)
 	}
+	for _, p := range r.guardingPatches(r.route) {
+		parts = append(parts, p.Key)
+	}
 	text, _ := json.Marshal(parts) // the IR is plain data
 	return string(text)
 }
@@ -101,7 +105,7 @@ func isOpen(g ir.Guards) bool {
 
 // lacks returns the guards of another route, which may be on another host or port, that r does not have.
 func (r servedRoute) lacks(other servedRoute) []Weakening {
-	c := connection{base: other.side, next: r.side}
+	c := connection{base: other.side, next: r.side, betweenRoutes: true}
 	c.weakenings = c.chainWeakenings()
 	out := slices.DeleteFunc(c.routeWeakenings(other.route, r.route), Weakening.admitsSameClients)
 	// For a clear-text chain, chainWeakenings reports only the loss of TLS, which was just removed.
@@ -120,6 +124,7 @@ func (w Weakening) admitsSameClients() bool {
 // backendIndex holds the forwarding routes of a program by service. It is filled on first use.
 type backendIndex struct {
 	program *ir.Program
+	patches *xdswrites.Index
 	routes  map[string][]servedRoute
 	// guarded and authenticated cache the results of guardedRoutes and requiresAuthentication.
 	guarded       map[string]forwarders
@@ -138,12 +143,13 @@ func (x *backendIndex) routesTo(service string) []servedRoute {
 	seen := map[*ir.RouteConfig]bool{}
 	for _, l := range x.program.Listeners {
 		for _, chain := range l.Chains {
-			s := side{program: x.program, listener: l}.with(chain)
+			s := side{program: x.program, listener: l, patches: x.patches}.with(chain)
 			if seen[s.config] {
 				continue
 			}
 			seen[s.config] = true
 			for _, v := range s.config.VirtualHosts {
+				s.host = v.Name
 				for _, r := range v.Routes {
 					for i, name := range s.services(r) {
 						if i < len(r.Forward.Clusters) {
@@ -197,7 +203,7 @@ func (x *backendIndex) guardedRoutes(service string) forwarders {
 	}
 	seen := map[string]bool{}
 	for _, r := range routes {
-		if len(r.describeGuards()) == 0 {
+		if len(r.describeGuards())+len(r.guardingPatches(r.route)) == 0 {
 			continue
 		}
 		path, swaps := conditions(&r.route.Match, "")[0], swapsOf(r.route)

@@ -177,6 +177,9 @@ func editableFields(o *snapshot.Object) map[string]any {
 	_ = json.Unmarshal(o.Raw, &fields) // the source has decoded it before
 	metadata, _ := fields["metadata"].(map[string]any)
 	annotations, _ := metadata["annotations"].(map[string]any)
+	if annotations == nil { // The first annotation is then a field of its own.
+		annotations = map[string]any{}
+	}
 	delete(annotations, "kubectl.kubernetes.io/last-applied-configuration")
 	delete(fields, "status")
 	fields["metadata"] = map[string]any{"labels": metadata["labels"], "annotations": annotations}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/xdswrites"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -32,6 +33,8 @@ type connection struct {
 	removal       *removalSearch
 	detailed      bool
 	policyChanges bool
+	// betweenRoutes is set if the two routes need not get the same requests. See lacks.
+	betweenRoutes bool
 	chainOrigins  []ir.Origin // see origins
 	// baseObjects are the source objects of the baseline. Only Diff sets them.
 	baseObjects *snapshot.Snapshot
@@ -56,7 +59,7 @@ func connections(base, next side) []*connection {
 		}
 		if c.bothHTTP() { // chains of one certificate share their routes and guards
 			configs := [2]*ir.RouteConfig{c.base.config, c.next.config}
-			if other := byConfig[configs]; other != nil && sameGuards(other.base.chain, c.base.chain) && sameGuards(other.next.chain, c.next.chain) {
+			if other := byConfig[configs]; other != nil && other.base.isLike(c.base) && other.next.isLike(c.next) {
 				other.serverNames = append(other.serverNames, name)
 				return
 			}
@@ -70,6 +73,11 @@ func connections(base, next side) []*connection {
 		add(true, name)
 	}
 	return out
+}
+
+// isLike reports whether two HTTP chains of one listener have the same guards and patches.
+func (s side) isLike(other side) bool {
+	return sameGuards(s.chain, other.chain) && xdswrites.Difference(s.connectionPatches(), other.connectionPatches()) == nil
 }
 
 func sameGuards(a, b *ir.FilterChain) bool {
@@ -102,6 +110,7 @@ func (c *connection) compareTCP() (Widening, bool) {
 	routes := &ir.Route{Origins: c.origins()}
 	w.Kind = Rerouted
 	w.Weakenings = slices.Concat(c.weakenings, c.featureWeakenings(ir.GuardsOf(was, nil), ir.GuardsOf(now, nil), routes))
+	w.Weakenings = appendFound(w.Weakenings, c.patchWeakening(nil, nil))
 	if owner(was.Origins) == owner(now.Origins) { // as in routeWeakenings
 		w.Weakenings = append(w.Weakenings, c.upstreamWeakenings(was.TCP.Clusters, now.TCP.Clusters, now.Origins)...)
 	}

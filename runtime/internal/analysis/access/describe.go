@@ -206,5 +206,8 @@ func describeDestination(w *Widening) string {
 	if w.Route != nil && hasFixedResponse(w.Route) {
 		return fmt.Sprintf("a fixed response (status %d)", w.Route.Direct.Status)
 	}
+	if w.Route != nil && w.Route.Forward == nil {
+		return "a patched route"
+	}
 	return targets(w.Backends)
 }

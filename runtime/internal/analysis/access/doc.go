@@ -42,7 +42,7 @@
 //  1. The steps above: access.go, connection.go, hosts.go, rule.go and routes.go. lookup.go models Envoy's choice of a filter chain
 //     and a virtual host. responses.go is step 4 for a route with a fixed response in place of a backend.
 //  2. The meaning of "weaker": guards.go, then features.go, authorization.go, exemptions.go, addresses.go, tls.go,
-//     restrictedpaths.go and policychanges.go.
+//     restrictedpaths.go, policychanges.go and patches.go.
 //  3. Closing requests: closing.go and narrow.go. selector.go and area.go find requests to close without a second program.
 //  4. Reports: report.go, describe.go and newroutes.go. For backend paths: rewrite.go, backends.go and backendpaths.go.
 //     removed.go uses the comparison to find what answers the requests of a deleted route.

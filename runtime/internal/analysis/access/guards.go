@@ -30,6 +30,7 @@ const (
 	CORS              Guard = "cors"
 	PathNormalization Guard = "pathNormalization"
 	RequestHeaders    Guard = "requestHeaders"
+	Patch             Guard = "patch"
 )
 
 // Weakening is one guard that lets more requests pass than in the baseline.
@@ -129,6 +130,7 @@ func (c *connection) guardWeakenings(was, now *ir.Route) []Weakening {
 	}
 	out = append(out, c.featureWeakenings(old, current, was, now)...)
 	out = appendFound(out, c.authServiceWeakening(old, current, was, now))
+	out = appendFound(out, c.patchWeakening(was, now))
 	return appendFound(out, c.rateLimitServiceWeakening(old, current, was, now))
 }
 

@@ -118,6 +118,7 @@ func (c *Comparer) compareHosts(out []Widening, conn *connection) []Widening {
 		uniform := every(pairs, func(p domainPair) bool { return m.base.hosts[p.base] == m.base.hosts[pairs[0].base] })
 		reported := map[*candidate]bool{}
 		for _, p := range pairs {
+			conn := conn.onHosts(m.base.hosts[p.base], now)
 			tables := c.tables(conn, m.base.hosts[p.base], now)
 			selector := &exclusionIndex{}
 			if !uniform && len(tables.candidates) > 0 {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/xdswrites"
 	"github.com/chancery-gateway/chancery/snapshot/destination"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -24,6 +25,9 @@ type side struct {
 	listener *ir.Listener
 	chain    *ir.FilterChain
 	config   *ir.RouteConfig
+	// patches are those that may widen access. Only Diff sets them. host is the name of the virtual host, where patches need it.
+	patches *xdswrites.Index
+	host    string
 	// closedRoutes are the routes that close the connection, if chain is nil for that reason.
 	closedRoutes []ir.Origin
 }

@@ -29,6 +29,8 @@ func (d *differ) whyCounted(w *Widening, c *Change) string {
 		return "it takes requests from Chancery's probes or diagnostics"
 	case protects(w.Baseline):
 		return "its requests were rejected or redirected to HTTPS"
+	case w.Baseline != nil && at.conn.patchWeakening(w.Baseline, w.Route) != nil:
+		return "a translator's patch may have rejected its requests"
 	case slices.ContainsFunc(at.tables.base.of(w.Route), func(r *rule) bool { return r.keeps(w.Route) }):
 		// A route for /blog that no longer requires the header X-Key has a new match, but is not a new route.
 		return "it changes the match of an existing route"
@@ -147,12 +149,14 @@ func narrowestName(objects *snapshot.Snapshot, r *ir.Route, domain, host string)
 
 type peerKey struct {
 	table *ruleTable
-	host  string
+	// Virtual hosts can share a table, and have different patches.
+	host, virtualHost string
 }
 
 // peersOf returns the users' forwarding and closed routes that may serve a hostKey, one for each set of guards.
 func (d *differ) peersOf(s side, table *ruleTable, host string) []*ir.Route {
-	peers, cached := d.peers[peerKey{table, host}]
+	key := peerKey{table, host, s.host}
+	peers, cached := d.peers[key]
 	if cached {
 		return peers
 	}
@@ -178,6 +182,6 @@ func (d *differ) peersOf(s side, table *ruleTable, host string) []*ir.Route {
 			}
 		}
 	}
-	d.peers[peerKey{table, host}] = peers
+	d.peers[key] = peers
 	return peers
 }

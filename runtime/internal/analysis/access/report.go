@@ -69,6 +69,7 @@ type differ struct {
 	tenant   func(namespace string) string
 	causes   causes
 	paths    pathSearch
+	patches  patchPair
 	peers    map[peerKey][]*ir.Route // see peersOf
 	// complete adds the details for a reviewer, some of which need a pass over all routes.
 	complete bool
@@ -79,14 +80,18 @@ func (c *Comparer) newDiffer(old, now *translators.Result, tenant func(string) s
 	if complete {
 		base, next = withRealDestinations(base, old.Admitted, old.Admitted), withRealDestinations(next, now.Admitted, old.Admitted)
 	}
-	return &differ{comparer: c, tenant: tenant, causes: newCauses(old, now), complete: complete, peers: map[peerKey][]*ir.Route{},
+	patches := comparePatches(old, now)
+	return &differ{comparer: c, tenant: tenant, causes: newCauses(old, now), patches: patches, complete: complete, peers: map[peerKey][]*ir.Route{},
 		paths: pathSearch{solver: &c.solver, mayBeSame: c.MayBeSameBackend,
-			base: backendIndex{program: base}, next: backendIndex{program: next}, tables: map[tableHost]forwarders{}}}
+			base: backendIndex{program: base, patches: patches.base}, next: backendIndex{program: next, patches: patches.next}, tables: map[tableHost]forwarders{}}}
 }
 
 func (d *differ) report() Report {
 	d.comparer.detailed, d.comparer.baseObjects = true, d.causes.old.Admitted
+	d.comparer.patches = d.patches
 	widenings := d.comparer.Compare(d.paths.base.program, d.paths.next.program)
+	unknown := d.comparer.patches.unknownChanges()
+	d.comparer.patches = patchPair{}
 	d.comparer.detailed, d.comparer.baseObjects = false, nil
 	var changes, allowed changeList
 	// A changeList keeps the first example of each change, so the certain ones go first.
@@ -116,7 +121,7 @@ func (d *differ) report() Report {
 			}
 		}
 	}
-	report := Report{Changes: append(unknownChanges(d.causes.old, d.causes.now), changes.ordered()...), NewRoutes: allowed.ordered()}
+	report := Report{Changes: append(unknown, changes.ordered()...), NewRoutes: allowed.ordered()}
 	report.Widens = len(report.Changes) > 0
 	return report
 }

@@ -32,6 +32,7 @@ type tableKey struct {
 	newCredentials       string
 	otherAddress         bool
 	detailed             bool
+	patches              string
 }
 
 // tables is compareTables with a cache.
@@ -45,6 +46,7 @@ func (c *Comparer) tables(conn *connection, was, now *ir.VirtualHost) *tablePair
 		newCredentials: strings.Join(conn.newCredentials, " "),
 		otherAddress:   conn.clientAddressDiffers(),
 		detailed:       c.detailed,
+		patches:        c.patches.keyOn(conn),
 	}
 	if t := c.cache[k]; t != nil {
 		return t
@@ -178,7 +180,7 @@ func (c *connection) compares(r *ir.Route) bool {
 	if c.removal != nil {
 		return serves(r)
 	}
-	return servesContent(r)
+	return servesContent(r) || c.next.mayServeByPatch(r)
 }
 
 // comparePair reports whether a route and a rule of the baseline table make a candidate.
@@ -187,6 +189,9 @@ func (c *connection) comparePair(base *ruleTable, was *rule, now *ir.Route) (Wid
 	case c.removal != nil:
 		return c.replacement(was, now)
 	case now.Forward == nil:
+		if w, differs := c.comparePatchedResponse(was, now); differs || !servesContent(now) {
+			return w, differs
+		}
 		return c.compareResponse(base, was, now)
 	}
 	return c.compareRoute(was, now)

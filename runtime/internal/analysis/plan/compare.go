@@ -50,6 +50,7 @@ func Compare(old, now *translators.Result) []Change {
 	c := newComparer(old, now)
 	c.compareRoutes()
 	c.compareListeners()
+	c.compareOwnerlessPatches()
 	changes := make([]Change, 0, len(c.groups))
 	for _, g := range c.groups {
 		changes = append(changes, g.finish())
@@ -151,6 +152,15 @@ func (c *comparer) groupOf(d difference, source Source, isAboutListener bool) *c
 		key.after = [2]string{d.now.Value, d.now.original}
 		change.After = d.now.Value
 		change.Hidden = change.Hidden || d.now.Hidden
+	}
+	// Without its patch, a field has the value that the patch replaces.
+	if d.old == nil && d.now.replaced != "" {
+		change.Before = d.now.replaced
+		key.before[0] = change.Before
+	}
+	if d.now == nil && d.old.replaced != "" {
+		change.After = d.old.replaced
+		key.after[0] = change.After
 	}
 	if c.groupsByKey[key] == nil {
 		if !change.Hidden {

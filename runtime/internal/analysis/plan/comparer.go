@@ -93,7 +93,7 @@ func (c *comparer) compareRoutes() {
 			groups = c.groupsOf(c.routeDifferences(p.partner, p, moved[p.partner.object]), false)
 			groupsOfPair[key] = groups
 		}
-		for _, g := range groups {
+		for _, g := range slices.Concat(groups, c.groupsOf(c.patchDifferences(p.partner, p), false)) {
 			g.add(c.now.written(p.object), c.matchText(p), p.host)
 			g.compiled[p.route] = true
 		}
@@ -155,7 +155,7 @@ func (c *comparer) compareListeners() {
 		}
 		withoutChains := *oldListener
 		withoutChains.Chains = l.Chains
-		mayDiffer := c.hasChangedParts() || !reflect.DeepEqual(&withoutChains, l)
+		mayDiffer := c.hasChangedParts() || c.hasPatches() || !reflect.DeepEqual(&withoutChains, l)
 		for _, chain := range l.Chains {
 			oldChain := oldChains[chain.Name]
 			isUnchanged := !mayDiffer && reflect.DeepEqual(oldChain, chain)

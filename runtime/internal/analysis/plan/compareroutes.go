@@ -28,8 +28,10 @@ type servedRoute struct {
 // placement is a servedRoute on one host.
 type placement struct {
 	*servedRoute
-	host    string
-	partner *placement
+	host string
+	// virtualHost is "" for a TCP filter chain.
+	virtualHost string
+	partner     *placement
 }
 
 // pairKey has the properties that two placements must share.
@@ -48,7 +50,7 @@ func placementsOf(p *ir.Program) (all []*placement) {
 				all = append(all, streamPlacements(l, chain)...)
 			case chain.HTTP != nil && !isVisited[chain.HTTP.RouteConfig]:
 				isVisited[chain.HTTP.RouteConfig] = true
-				all = append(all, httpPlacements(l, ir.Find(p.RouteConfigs, chain.HTTP.RouteConfig))...)
+				all = append(all, httpPlacements(l, chain, ir.Find(p.RouteConfigs, chain.HTTP.RouteConfig))...)
 			}
 		}
 	}
@@ -66,7 +68,7 @@ func streamPlacements(l *ir.Listener, chain *ir.FilterChain) (all []*placement) 
 	return all
 }
 
-func httpPlacements(l *ir.Listener, config *ir.RouteConfig) (all []*placement) {
+func httpPlacements(l *ir.Listener, chain *ir.FilterChain, config *ir.RouteConfig) (all []*placement) {
 	if config == nil {
 		return nil
 	}
@@ -78,10 +80,10 @@ func httpPlacements(l *ir.Listener, config *ir.RouteConfig) (all []*placement) {
 				continue
 			}
 			if served[r] == nil {
-				served[r] = &servedRoute{object: r.Origins[0], route: r, listener: l, table: config.Name, match: showing.Match(wholeMatch(r))}
+				served[r] = &servedRoute{object: r.Origins[0], route: r, listener: l, chain: chain, table: config.Name, match: showing.Match(wholeMatch(r))}
 			}
 			for _, host := range slices.Compact(r.Match.HostsOn(v.Domains)) {
-				all = append(all, &placement{servedRoute: served[r], host: host})
+				all = append(all, &placement{servedRoute: served[r], host: host, virtualHost: v.Name})
 			}
 		}
 	}

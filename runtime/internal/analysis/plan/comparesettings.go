@@ -16,8 +16,9 @@ type difference struct {
 	mayReject bool
 }
 
-func (d difference) field() string  { return cmp.Or(d.now, d.old).Field }
-func (d difference) effect() Effect { return cmp.Or(d.now, d.old).Effect }
+func (d difference) setting() *Setting { return cmp.Or(d.now, d.old) }
+func (d difference) field() string     { return d.setting().Field }
+func (d difference) effect() Effect    { return d.setting().Effect }
 
 // differences returns the settings that differ, in the order of the new description, followed by the removed ones.
 func differences(old, now []Setting) (all []difference) {

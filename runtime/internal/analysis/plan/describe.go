@@ -5,9 +5,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/xdswrites"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -27,11 +29,15 @@ type Describer struct {
 	sources  sourceIndex
 	// earlierFractions is nil until share needs it.
 	earlierFractions map[*ir.Fraction]*ir.Fraction
+	// patches builds the index on first use. patchValues caches the settings of equal patches.
+	patches     func() *xdswrites.Index
+	patchValues map[patchKey][]Setting
 }
 
 // New returns a Describer for the nodes of r.Program.
 func New(r *translators.Result) *Describer {
 	return &Describer{result: r, program: cmp.Or(r.Program, &ir.Program{}),
+		patches: sync.OnceValue(func() *xdswrites.Index { return xdswrites.NewIndex(r) }), patchValues: map[patchKey][]Setting{},
 		features: map[*ir.Feature][]Setting{}, clusters: map[*ir.Cluster][]Setting{}, digests: map[*ir.Secret]string{}}
 }
 
@@ -76,7 +82,7 @@ func (d *Describer) Stream(l *ir.Listener, chain *ir.FilterChain) []Setting {
 	for i := range c.settings {
 		c.settings[i].origin.route = route
 	}
-	return c.finish()
+	return append(c.finish(), d.clusterPatches(chain, nil)...)
 }
 
 func streamOrigins(l *ir.Listener, chain *ir.FilterChain) []ir.Origin {
@@ -99,7 +105,7 @@ func (d *Describer) Listener(l *ir.Listener, chain *ir.FilterChain) []Setting {
 		c.settings[i].origin.listener = l
 		c.settings[i].origin.chain = chain
 	}
-	return c.finish()
+	return append(c.finish(), d.patchSettings(d.patches().OnConnection(l.Name, chain), "")...)
 }
 
 // Match returns a text such as `path /cart, header x-user = "(hidden)"`. It omits the conditions that only select the route's hosts.

@@ -3,6 +3,8 @@ package plan
 import (
 	"slices"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/xdswrites"
+	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -64,6 +66,32 @@ func Drains(a, b *ir.Program) (out []Drain) {
 			case ComparableJSON(c) != ComparableJSON(n):
 				out = append(out, Drain{before.Name, c.Name, "the filter chain changes"})
 			}
+		}
+	}
+	return out
+}
+
+// DrainsWithPatches adds the listeners and filter chains whose patches differ.
+func DrainsWithPatches(old, now *translators.Result) []Drain {
+	out := Drains(old.Program, now.Program)
+	was, is := xdswrites.NewIndex(old), xdswrites.NewIndex(now)
+	if was == nil && is == nil {
+		return out
+	}
+	isListed := map[[2]string]bool{}
+	for _, d := range out {
+		isListed[[2]string{d.Listener, d.Chain}] = true
+	}
+	add := func(listener, chain string, patch *xdswrites.Patch) {
+		if patch != nil && !isListed[[2]string{listener, ""}] && !isListed[[2]string{listener, chain}] {
+			isListed[[2]string{listener, chain}] = true
+			out = append(out, Drain{listener, chain, "a patch of translator " + patch.Module + " changes"})
+		}
+	}
+	for _, l := range old.Program.Listeners {
+		add(l.Name, "", xdswrites.Difference(was.OnListener(l.Name), is.OnListener(l.Name)))
+		for _, chain := range l.Chains {
+			add(l.Name, chain.Name, xdswrites.Difference(was.OnChain(l.Name, chain), is.OnChain(l.Name, chain)))
 		}
 	}
 	return out

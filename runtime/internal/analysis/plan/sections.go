@@ -40,6 +40,9 @@ type Line struct {
 
 // Title returns a text such as "shop.example.com, path /cart, on Gateway/chancery/public port 8080".
 func (s Section) Title() string {
+	if s.Listener && len(s.On) == 0 {
+		return "added or moved resources"
+	}
 	if s.Listener {
 		return strings.Join(append([]string{"listener " + strings.Join(s.On, " and ")}, s.Hosts...), ", ")
 	}
@@ -65,8 +68,11 @@ func (d *Describer) Lines(settings []Setting) []Line {
 func (d *Describer) All() []Section { return d.sections(func([]ir.Origin) bool { return true }) }
 
 // Object returns the sections of the routes that come from one of the objects, or that have one as a RoutePolicy. The sections of
-// their listeners follow, and those of the listeners that come from the objects.
+// their listeners follow, and those of the listeners that come from the objects. A Translator has the owners of its patches.
 func (d *Describer) Object(refs ...snapshot.Ref) []Section {
+	if len(refs) > 0 && d.hasPatchesOf(refs[0]) {
+		return d.patchedBy(refs[0])
+	}
 	return d.sections(func(origins []ir.Origin) bool {
 		return slices.ContainsFunc(origins, func(o ir.Origin) bool { return slices.Contains(refs, o) })
 	})
@@ -148,7 +154,8 @@ func (d *Describer) routesOf(l *ir.Listener, chain *ir.FilterChain, selects func
 				lines[r] = d.Lines(d.Route(r))
 			}
 			hosts := listset.Union(nil, r.Match.HostsOn(host.Domains)...)
-			found = append(found, Section{Object: d.written(first(r.Origins)), Hosts: hosts, Match: d.Match(&r.Match), Settings: lines[r], route: r})
+			settings := slices.Concat(lines[r], d.Lines(d.routePatches(chain, host.Name, r)))
+			found = append(found, Section{Object: d.written(first(r.Origins)), Hosts: hosts, Match: d.Match(&r.Match), Settings: settings, route: r})
 		}
 	}
 	return found

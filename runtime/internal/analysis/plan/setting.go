@@ -38,6 +38,8 @@ type Setting struct {
 	Amount float64
 
 	original string
+	// replaced is the value that a patch has overwritten, or "".
+	replaced string
 	origin   origin
 }
 

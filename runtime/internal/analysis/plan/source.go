@@ -35,6 +35,8 @@ type origin struct {
 	chain    *ir.FilterChain
 	// isDefault is set for a value that the back end or Envoy adds.
 	isDefault bool
+	// translator is set for a patch.
+	translator string
 }
 
 // from returns the place of a node with these origins. A node without any belongs to the enclosing one.
@@ -88,6 +90,9 @@ func (d *Describer) index() *sourceIndex {
 		}
 	}
 	for _, written := range slices.Concat(d.result.Written...) {
+		if written.Phase == "xds" { // It writes no field of the IR.
+			continue
+		}
 		for _, ref := range written.Objects {
 			x.translators[ref] = "translator " + written.Module
 		}
@@ -123,6 +128,9 @@ func (d *Describer) document(ref snapshot.Ref) any {
 func (d *Describer) sourceOf(s Setting) Source {
 	if d == nil || s.origin.isDefault {
 		return Source{}
+	}
+	if s.origin.translator != "" {
+		return d.patchSource(s.origin.translator)
 	}
 	if source, exists := d.clientSource(s.origin); exists {
 		return d.located(source)

@@ -9,6 +9,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/grid"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/xdswrites"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
@@ -51,8 +52,8 @@ func (c *comparison) findEdits() {
 	}
 	for name, mark := range differences(c.old.modules, c.now.modules) {
 		c.changesRules = true
-		if namespace, translator, isObject := strings.Cut(name, "/"); isObject {
-			c.addObject(mark, snapshot.Ref{Kind: "Translator", Namespace: namespace, Name: translator})
+		if translator := xdswrites.TranslatorOf(name); translator.Name != "" {
+			c.addObject(mark, translator)
 		} else {
 			c.edits = append(c.edits, edit{mark: mark, name: "Wasm module " + name})
 		}
@@ -203,7 +204,11 @@ func (c *comparison) onlyTenant() string {
 func (c *comparison) describe() (change Change, hasEffect bool) {
 	old, now := c.old.result, c.now.result
 	change = Change{Time: c.now.at, Cause: Team, Stopped: c.routes(c.stopped), Started: c.routes(c.started)}
-	for _, drain := range plan.Drains(old.Program, now.Program) {
+	drains := plan.Drains(old.Program, now.Program)
+	if c.changesRules { // Comparing patches visits them all, which a team's edit must not.
+		drains = plan.DrainsWithPatches(old, now)
+	}
+	for _, drain := range drains {
 		change.Drains.add(Item{Text: drain.Place()})
 	}
 	resources := changedResources(old.Resources, now.Resources)

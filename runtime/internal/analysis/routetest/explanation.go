@@ -17,6 +17,8 @@ type Explanation struct {
 	simulator.Trace
 	Verdict  *Verdict `json:"verdict"`
 	Problems []string `json:"problems,omitempty"`
+	// Ignored are the translators whose patches the verdict assumes to be absent.
+	Ignored []string `json:"ignoredTranslators,omitempty"`
 }
 
 // Explain predicts a request and finds the reasons why it fails. With parsed.HideValues, the result has no value that can be a
@@ -26,7 +28,7 @@ func (p *Predictor) Explain(r *Request, parsed simulator.Request, explainer *ser
 	if err != nil {
 		return nil, err
 	}
-	e := &Explanation{Trace: prediction.Trace, Verdict: p.Verdict(prediction), Problems: explainer.Request(&prediction.Trace)}
+	e := &Explanation{Trace: prediction.Trace, Verdict: p.Verdict(prediction), Problems: explainer.Request(&prediction.Trace), Ignored: p.ignored}
 	if len(e.Problems) == 0 {
 		e.Problems = explainer.Nearest(&e.Trace)
 	}

@@ -31,7 +31,7 @@ func (s *site) result() *translators.Result {
 	program := &ir.Program{
 		Listeners:    []*ir.Listener{{Name: "l", Port: 443, Chains: []*ir.FilterChain{&s.chain}}},
 		RouteConfigs: []*ir.RouteConfig{{Name: "r", VirtualHosts: []*ir.VirtualHost{{Domains: []string{"*"}, Routes: []*ir.Route{&s.route}}}}},
-		Clusters:     []*ir.Cluster{{Name: "web", Host: "web.test", Port: 80}},
+		Clusters:     []*ir.Cluster{{Name: "auth", Host: "auth.test", Port: 80}, {Name: "web", Host: "web.test", Port: 80}},
 	}
 	return &translators.Result{Snapshot: snapshot.Empty(), Admitted: snapshot.Empty(), Program: program, Written: [][]translators.Written{s.written}}
 }
@@ -70,7 +70,7 @@ func TestVerdictOnFiltersOutsideRoutePolicies(t *testing.T) {
 		}
 	}
 	authService := func(s *site) {
-		s.chain.HTTP.Filters = []*ir.Filter{{Name: ir.FilterExtAuthz, Config: &ir.ExtAuthz{Cluster: "web"}}}
+		s.chain.HTTP.Filters = []*ir.Filter{{Name: ir.FilterExtAuthz, Config: &ir.ExtAuthz{Cluster: "auth"}}}
 	}
 	bypassed := func(s *site) {
 		authService(s)
@@ -100,17 +100,19 @@ func TestVerdictOnFiltersOutsideRoutePolicies(t *testing.T) {
 		{custom(ir.BeforeAuth), anonymous, "undecided: the filter csrf"},
 		{custom(ir.AfterAuth), anonymous, "status 401, rejected by apiKey"},
 		{custom(ir.AfterAuth), signedIn, "undecided: the filter csrf"},
-		{writes("Listener", "l", "/filter_chains/0/filters/0/typed_config/http_filters/0"), anonymous, "undecided: Wasm module m"},
-		{writes("Listener", "other", ""), anonymous, reaches},
-		{writes("RouteConfiguration", "r", "/virtual_hosts/0/routes/0"), anonymous, "undecided: Wasm module m"},
+		{writes("Listener", "l", "/filter_chains/0/filters/0/typed_config/http_filters/0"), anonymous, "undecided: translator m"},
+		{writes("Listener", "added", ""), anonymous, "undecided: translator m"},
+		{writes("Cluster", "auth", "/loadAssignment"), anonymous, reaches},
+		{func(s *site) { authService(s); writes("Cluster", "auth", "/loadAssignment")(s) }, anonymous, "undecided: translator m"},
+		{writes("RouteConfiguration", "r", "/virtual_hosts/0/routes/0"), anonymous, "undecided: translator m"},
 		{writes("RouteConfiguration", "r", "/response_headers_to_add"), anonymous, reaches},
-		{writes("Listener", "l", "/filterChains/0/filters/0"), anonymous, "undecided: Wasm module m changes Envoy's filters or routes in its xds phase, at /filterChains/0/filters/0"},
-		{writes("Listener", "l", "/filterChains/0/filters/0/typedConfig/localReplyConfig"), anonymous, "undecided: Wasm module m"},
-		{writes("Listener", "l", "/listenerFilters/0"), anonymous, "undecided: Wasm module m"},
+		{writes("Listener", "l", "/filterChains/0/filters/0"), anonymous, "undecided: translator m patches envoy.listener.filterChains on the request's way"},
+		{writes("Listener", "l", "/filterChains/0/filters/0/typedConfig/localReplyConfig"), anonymous, "undecided: translator m"},
+		{writes("Listener", "l", "/listenerFilters/0"), anonymous, "undecided: translator m"},
 		{writes("Listener", "l", "/filterChains/0/filters/0/typedConfig/accessLog/1"), anonymous, reaches},
 		{writes("RouteConfiguration", "r", "/virtualHosts/0/routes/0/tracing"), anonymous, reaches},
 		{writes("Cluster", "web", "/connectTimeout"), anonymous, reaches},
-		{writes("Cluster", "web", "/typedExtensionProtocolOptions"), anonymous, "undecided: Wasm module m changes Envoy's cluster"},
+		{writes("Cluster", "web", "/typedExtensionProtocolOptions"), anonymous, "undecided: translator m patches envoy.cluster.typedExtensionProtocolOptions"},
 		{writes("Cluster", "other", "/typedExtensionProtocolOptions"), anonymous, reaches},
 		{func(s *site) { authService(s); writes("Cluster", "web", "/loadAssignment")(s) }, anonymous, "rejected by authService"},
 		{authService, anonymous, "rejected by authService"},

@@ -5,6 +5,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/system/listset"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/redact"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/report"
@@ -25,8 +26,9 @@ var (
 			"For a missing Secret or a gap that could serve the host, pass the objects with --with; --allow-unchecked "+
 			"also accepts a gap. While tenancy is enforced, a gap that is a tenant's route, or its RoutePolicy for "+
 			"routes, affects only the tenant's hosts and ports. The command cannot predict a Lua script in the Module "+
-			"resource, a Wasm module's filter, or an Envoy field that an xds-phase Wasm module has changed and that is not a known tuning field. Such "+
-			"a test is still decided if a guard rejects the request first.",
+			"resource, a translator's filter, or a patch of the phase xds on the request's way that is not a known tuning field. A guard that "+
+			"rejects the request before such a script or filter still decides the test. After you have approved a patch, give its "+
+			"Translator the annotation chancery.dev/ignore-in-tests: \"true\".",
 		"Supply the missing part that the message names.")
 	codeUnreached = snapshot.Notice.Code("CH-TEST-603", "Route rule has no test",
 		"No request of a test matches the rule. Only `chancery test --coverage` reports this.",
@@ -67,7 +69,15 @@ func (r *Report) Headline() string {
 	if s.Undecided > 0 {
 		text += fmt.Sprintf(", %d undecided", s.Undecided)
 	}
-	return text + r.Coverage.headline()
+	text += r.Coverage.headline()
+	var ignored []string
+	for _, t := range r.Tests {
+		ignored = listset.Union(ignored, t.Ignored...)
+	}
+	if len(ignored) > 0 {
+		text += "; assuming that " + IgnoredText(ignored)
+	}
+	return text
 }
 
 // headline returns the end of a report's headline, which is "" for a nil Coverage.

@@ -27,8 +27,10 @@ type Predictor struct {
 	result  *translators.Result
 	program *ir.Program
 	gaps    []input.Gap
-	// opaqueWrites are the changes of Wasm modules to Envoy's resources, which the program does not show.
-	opaqueWrites []translators.Written
+	// patches are the changes of translators to Envoy's resources that can change a result. ignored names the translators whose
+	// changes are left out on purpose.
+	patches *xdswrites.Index
+	ignored []string
 	// ignoresResponseFilters is set for a replay, which does not compare the responses of backends.
 	ignoresResponseFilters bool
 	// unknownLists has the RoutePolicies whose named lists may be in a Policy that the input lacks.
@@ -39,7 +41,10 @@ type Predictor struct {
 
 // NewPredictor returns a predictor for a result whose input has the gaps.
 func NewPredictor(r *translators.Result, gaps []input.Gap) *Predictor {
-	p := &Predictor{result: r, program: r.Effective(), gaps: gaps, opaqueWrites: xdswrites.MayChangePredictions(r)}
+	p := &Predictor{result: r, program: r.Effective(), gaps: gaps}
+	patches := xdswrites.NewIndex(r)
+	p.patches = patches.Select((*xdswrites.Patch).Undecides)
+	p.ignored = patches.Ignored()
 	p.unknownLists = map[snapshot.Ref]bool{}
 	for _, d := range r.Diagnostics {
 		if problem.IsIgnoredLists(d.Code) && d.Related.Kind != "" {
@@ -128,7 +133,7 @@ func (p *Predictor) predictTraced(r *Request, parsed simulator.Request, withAuth
 		for i := range out.Trace.Outcomes {
 			outcome := &out.Trace.Outcomes[i]
 			c.authRequest = ""
-			decision := unseen
+			decision := cmp.Or(unseen, p.patchedOnTheWay(&out.Trace, chain, outcome))
 			if decision == nil {
 				decision = c.passGuards(chain, outcome)
 			}
@@ -193,37 +198,7 @@ func (p *Predictor) unseen(t *simulator.Trace) *response {
 	if t.ComparesClient && t.Request.Client == "" {
 		return &response{unknown: unknownRoute, reason: "a route matches the client's address, " + missingAddress}
 	}
-	for _, w := range p.opaqueWrites {
-		if mayAffectRouting(w, t) {
-			return &response{unknown: unknownRoute, reason: describeWrite(w, "filters or routes")}
-		}
-	}
 	return nil
-}
-
-func mayAffectRouting(w translators.Written, t *simulator.Trace) bool {
-	if xdswrites.ResourceType(w) == ir.TypeListener {
-		return t.Listener == nil || w.Name == t.Listener.Name
-	}
-	return xdswrites.ResourceType(w) == ir.TypeRouteConfig
-}
-
-// unseenAtBackend returns an unknown result if a Wasm module changes the cluster in an unknown way, and otherwise nil.
-func (p *Predictor) unseenAtBackend(cluster string) *response {
-	// A replay compares the routing and the guards, which precede the cluster. An undecided line would hide their changes.
-	if p.ignoresResponseFilters {
-		return nil
-	}
-	for _, w := range p.opaqueWrites {
-		if w.Name == cluster && xdswrites.ResourceType(w) == ir.TypeCluster {
-			return &response{unknown: unknownResponse, reason: describeWrite(w, "cluster for the backend")}
-		}
-	}
-	return nil
-}
-
-func describeWrite(w translators.Written, part string) string {
-	return fmt.Sprintf("Wasm module %s changes Envoy's %s in its xds phase, at %s", w.Module, part, cmp.Or(w.Path, w.Name))
 }
 
 func describeGap(g input.Gap, host string) string {
@@ -258,7 +233,7 @@ func (p *Predictor) sharesOf(o *simulator.Outcome, decision *response) (shares [
 		one.percent = c.Share
 		one.cluster = ir.Find(p.program.Clusters, c.Name)
 		one.backend = backendName(one.cluster)
-		unseen := p.unseenAtBackend(c.Name)
+		unseen := p.patchedAtClusters(c.Name)
 		switch {
 		case c.Share == 0:
 			continue

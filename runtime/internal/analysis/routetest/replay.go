@@ -131,7 +131,7 @@ func (r *Replay) compare(l *accesslog.Line) difference {
 	}
 	d := r.compareWithBase(l)
 	if d.unknown != nil {
-		d = cmp.Or(r.changeBehindListenerPatch(l), d)
+		d = cmp.Or(r.changeBehindPatch(l), d)
 	}
 	if d.unknown == nil || !l.IsNginx || isAcceptedMove(d.unknown.gap) {
 		return d
@@ -147,9 +147,9 @@ func (r *Replay) compare(l *accesslog.Line) difference {
 	return moved
 }
 
-// changeBehindListenerPatch returns the change that the edit makes to a line without the patches of listeners, or the zero value. A
+// changeBehindPatch returns the change that the edit makes to a line without any patch, or the zero value. A
 // patch leaves the line undecided, but must not hide that its route is deleted.
-func (r *Replay) changeBehindListenerPatch(l *accesslog.Line) difference {
+func (r *Replay) changeBehindPatch(l *accesslog.Line) difference {
 	if r.now.unpatched == nil && r.base.unpatched == nil {
 		return difference{}
 	}

@@ -79,6 +79,7 @@ func (r *Replay) notes() (notes []string) {
 	if r.base != nil {
 		notes = append(notes, r.notesOnConditions()...)
 	}
+	add(len(r.now.ignored) > 0, "The results assume that "+IgnoredText(r.now.ignored)+".")
 	reduced := r.now.reducedLogs()
 	if r.base != nil {
 		reduced = listset.Union(reduced, r.base.reducedLogs()...)

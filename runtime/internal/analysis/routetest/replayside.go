@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/accesslog"
-	"github.com/chancery-gateway/chancery/runtime/internal/analysis/xdswrites"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
@@ -35,7 +34,7 @@ type Side struct {
 	newPaths map[string]bool
 	// examples caches the values that meet the conditions of a route.
 	examples map[*ir.Match]conditionValues
-	// unpatched ignores the modules' writes to listeners. It is nil if there are none.
+	// unpatched ignores the translators' patches. It is nil if there are none.
 	unpatched *Side
 }
 
@@ -67,17 +66,16 @@ func NewSide(r *translators.Result, gaps []input.Gap, missingSecrets []snapshot.
 	if s.connections.omitsEnvoyHeaders {
 		s.findNewPaths()
 	}
-	s.unpatched = s.withoutListenerPatches()
+	s.unpatched = s.withoutPatches()
 	return s
 }
 
-func (s *Side) withoutListenerPatches() *Side {
-	patchesListener := func(w translators.Written) bool { return xdswrites.ResourceType(w) == ir.TypeListener }
-	if !slices.ContainsFunc(s.opaqueWrites, patchesListener) {
+func (s *Side) withoutPatches() *Side {
+	if s.patches == nil {
 		return nil
 	}
 	predictor := *s.Predictor
-	predictor.opaqueWrites = slices.DeleteFunc(slices.Clone(s.opaqueWrites), patchesListener)
+	predictor.patches = nil
 	plain := *s
 	plain.Predictor = &predictor
 	return &plain

@@ -46,6 +46,8 @@ type TestResult struct {
 	DecidedBy *Source  `json:"decidedBy,omitempty"`
 	// Explain is the command that traces the request.
 	Explain string `json:"explain,omitempty"`
+	// Ignored are the translators whose patches the result assumes to be absent. It is also set if the test passes.
+	Ignored []string `json:"ignoredTranslators,omitempty"`
 	// Environments are those with this result, if the input has several.
 	Environments []string `json:"environments,omitempty"`
 
@@ -116,7 +118,7 @@ func (r *Report) count() {
 
 func (p *Predictor) evaluate(t *Test, prediction *Prediction, explain []string) TestResult {
 	result, shares, deciding := p.compare(&t.Expect, prediction)
-	out := TestResult{Name: t.Name, Position: t.Position.String(), Result: result, Expected: t.Expect, position: t.Position}
+	out := TestResult{Name: t.Name, Position: t.Position.String(), Result: result, Expected: t.Expect, Ignored: p.ignored, position: t.Position}
 	if result == passed {
 		return out
 	}

@@ -1,6 +1,10 @@
 package xdswrites
 
-import "github.com/chancery-gateway/chancery/translators/ir"
+import (
+	"slices"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
 
 // effect is the most that a write can change. Each includes the ones before it.
 type effect uint8
@@ -45,6 +49,9 @@ var (
 	cluster     = in(ir.TypeCluster, "")
 	route       = in(ir.TypeRouteConfig, "/virtualHosts/*/routes/*")
 	hostOrRoute = in(ir.TypeRouteConfig, "/virtualHosts/*", "/virtualHosts/*/routes/*")
+	withHeaders = in(ir.TypeRouteConfig, "", "/virtualHosts/*", "/virtualHosts/*/routes/*", "/virtualHosts/*/routes/*/route/weightedClusters/clusters/*")
+
+	downstreamTLS = in(ir.TypeListener, "/filterChains/*/transportSocket/typedConfig")
 
 	anyHTTP = []parent{
 		{ir.TypeListener, networkFilter + "/commonHttpProtocolOptions"},
@@ -69,8 +76,7 @@ const (
 	reasonKeepalive = "Probes only detect dead connections."
 	reasonTimeout   = "These timeouts end a request or a connection, and admit none."
 	reasonStats     = "Statistics only count requests."
-	reasonLog       = "A log only records a request."
-	reasonTrace     = "A trace only records a request."
+	reasonTelemetry = "A logger or tracer changes no response, but it can send any header anywhere, and can call a guarded backend."
 )
 
 // table lists the Envoy fields that commands may ignore. docs/reference/details/envoy-fields.md has the same rows.
@@ -100,21 +106,23 @@ var table = []row{
 	{harmless, cluster, "altStatName trackClusterStats", reasonStats},
 	{harmless, in(ir.TypeRouteConfig, "/virtualHosts/*"), "virtualClusters", reasonStats},
 	{harmless, route, "statPrefix", reasonStats},
-	{harmless, listener, "accessLog", reasonLog},
-	{harmless, proxy, "accessLog accessLogOptions", reasonLog},
-	{harmless, proxy, "tracing", reasonTrace},
-	{harmless, route, "tracing decorator", reasonTrace},
+	{harmless, proxy, "accessLogOptions", "These only decide when the existing loggers write."},
+	{harmless, slices.Concat(proxy, route), "tracing/clientSampling tracing/randomSampling tracing/overallSampling", "Sampling only decides which requests the existing tracer records."},
+
+	{harmless, proxy, "serverName serverHeaderTransformation alwaysSetRequestIdInResponse", "These only set response headers that no client relies on for its safety."},
+	{harmless, downstreamTLS, "commonTlsContext/tlsParams/ecdhCurves", "A curve decides about no client's identity. A listener's own curves are not compared either."},
 
 	{harmless, in(ir.TypeListener, networkFilter+"/httpFilters/*/typedConfig"), "responseDirectionConfig/commonConfig/minContentLength",
 		"Compression changes only the encoding of a response."},
 
-	{unpredicted, in(ir.TypeRouteConfig, "", "/virtualHosts/*", "/virtualHosts/*/routes/*", "/virtualHosts/*/routes/*/route/weightedClusters/clusters/*"),
-		"requestHeadersToAdd requestHeadersToRemove responseHeadersToAdd responseHeadersToRemove",
+	{unpredicted, listener, "accessLog", reasonTelemetry},
+	{unpredicted, proxy, "accessLog tracing", reasonTelemetry},
+	{unpredicted, route, "tracing decorator", reasonTelemetry},
+	{unpredicted, withHeaders, "requestHeadersToAdd requestHeadersToRemove responseHeadersToAdd responseHeadersToRemove",
 		"Envoy applies these after routing and guards, but a backend or a browser can trust a header."},
-	{unpredicted, proxy, "serverName serverHeaderTransformation via generateRequestId preserveExternalRequestId alwaysSetRequestIdInResponse",
-		"These only set headers, which a backend can trust."},
+	{unpredicted, proxy, "via generateRequestId preserveExternalRequestId", "These only set headers, which a backend can trust."},
 	{unpredicted, http1, "enableTrailers", "Routing does not read trailers, but a backend can trust them."},
-	{unpredicted, in(ir.TypeListener, "/filterChains/*/transportSocket/typedConfig"), "commonTlsContext/tlsParams",
+	{unpredicted, downstreamTLS, "commonTlsContext/tlsParams",
 		"A test has no TLS version or cipher, but weaker ones admit more clients."},
 	{unpredicted, listener, "socketOptions", "A test opens no socket, but an option can select a network interface."},
 	{unpredicted, cluster, "connectTimeout circuitBreakers healthChecks outlierDetection",
@@ -123,4 +131,19 @@ var table = []row{
 		"preconnectPolicy transportSocket upstreamBindConfig clusterType/typedConfig/dnsLookupFamily clusterType/typedConfig/typedDnsResolverConfig",
 		"A test ends at the backend's name, but these decide which server Envoy reaches and trusts."},
 	{unpredicted, in(ir.TypeEndpoint, ""), "endpoints policy", "A test ends at the backend's name, but an endpoint can be any server."},
+}
+
+// insertionRow rates the insertion of some elements into a list. An element is a header's name, or the type of a filter.
+type insertionRow struct {
+	row
+	elements []string
+}
+
+// insertions continues table.
+var insertions = []insertionRow{
+	{row{harmless, in(ir.TypeListener, "/filterChains/*"), "filters", "The filter only closes connections."},
+		[]string{"envoy.extensions.filters.network.connection_limit.v3.ConnectionLimit"}},
+	// Without cache-control or a security header, a response can reach further readers.
+	{row{harmless, withHeaders, "responseHeadersToRemove", "These headers only name the backend's software."},
+		[]string{"server", "x-aspnet-version", "x-aspnetmvc-version", "x-generator", "x-powered-by", "x-runtime"}},
 }

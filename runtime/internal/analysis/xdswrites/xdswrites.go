@@ -1,127 +1,217 @@
-// Package xdswrites selects the writes of the phase xds that a command must not ignore. They are below the IR, so no analysis of
-// the program shows their effect. One table of Envoy fields decides for all commands.
+// Package xdswrites gives each write of the phase xds an owner and a value. Such a patch is below the IR, so no analysis of the
+// program shows its effect. An [Index] lists the patches that a request passes, and one table of Envoy fields rates them for all commands.
+//
+// Building an Index visits every write, so a compile must not do it.
 package xdswrites
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"slices"
+	"strconv"
 	"strings"
-	"sync"
 
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// MayWidenAccess returns the writes of the phase xds that can add or remove a guard.
-func MayWidenAccess(r *translators.Result) []translators.Written { return writesAbove(harmless, r) }
+// IgnoreAnnotation, with the value "true" on a Translator, makes predictions assume that its patches are absent.
+const IgnoreAnnotation = "chancery.dev/ignore-in-tests"
 
-// MayChangePredictions returns the writes of the phase xds that can change the route, the backend or the status of a request.
-func MayChangePredictions(r *translators.Result) []translators.Written {
-	return writesAbove(unpredicted, r)
+// KindTranslator is the kind of a Translator.
+var KindTranslator = snapshot.GroupKind{Group: "chancery.dev", Kind: "Translator"}
+
+// Patch is one write.
+type Patch struct {
+	*translators.Written
+	// Key is equal for the same translator, field and value on two owners. It has hidden values, so it must not be printed.
+	Key string
+
+	effect effect
+	steps  []step
+	// depth is the number of steps that lead to the owner.
+	depth     int
+	owner     owner
+	isIgnored bool
 }
 
-// ResourceType returns the type URL of the resource that a write of the phase xds changes.
-func ResourceType(w translators.Written) string {
+// MayWiden reports whether the patch can add or remove a guard.
+func (p *Patch) MayWiden() bool { return p.effect > harmless }
+
+// IsUnlisted reports whether the patch can change the route, the backend or the status of a request.
+func (p *Patch) IsUnlisted() bool { return p.effect == unlisted }
+
+// Undecides reports whether the requests that pass the patch cannot be predicted.
+func (p *Patch) Undecides() bool { return p.IsUnlisted() && !p.isIgnored }
+
+func (p *Patch) inserts() bool {
+	return len(p.steps) > 0 && p.steps[len(p.steps)-1].isElement && p.Before == nil && p.After != nil
+}
+
+// TranslatorOf returns the Translator of a write's module, or the zero Ref for a Wasm module from a directory.
+func TranslatorOf(module string) snapshot.Ref {
+	namespace, name, isObject := strings.Cut(module, "/")
+	if !isObject {
+		return snapshot.Ref{}
+	}
+	return snapshot.Ref{Group: KindTranslator.Group, Kind: KindTranslator.Kind, Namespace: namespace, Name: name}
+}
+
+func resourceType(w *translators.Written) string {
 	return "type.googleapis.com/" + strings.TrimPrefix(w.Kind, "xds/")
 }
 
-func writesAbove(limit effect, r *translators.Result) (writes []translators.Written) {
-	failsOpen := sync.OnceValue(func() map[string]bool { return failOpenServers(r.Effective()) })
-	for _, w := range slices.Concat(r.Written...) {
-		if w.Phase != "xds" {
-			continue
-		}
-		found := effectOf(w)
-		isCluster := ResourceType(w) == ir.TypeCluster
-		switch {
-		case isCluster && w.Op == "add" && isOnlyForTelemetry(r.Resources, w.Name):
-			found = harmless
-		case isCluster && mayEndConnections(w.Path) && failsOpen()[w.Name]:
-			found = max(found, unpredicted)
-		}
-		if found > limit {
-			writes = append(writes, w)
-		}
-	}
-	return writes
+// Index has the patches of one result by their owners. A nil Index has none.
+type Index struct {
+	result  *translators.Result
+	program *ir.Program
+	all     []*Patch
+	byOwner map[owner][]*Patch
+	// These cache facts about virtual hosts.
+	routesInIR   map[owner]map[owner]int
+	matchDigests map[owner]string
 }
 
-// mayEndConnections reports whether a cluster's field can make calls fail, as a keepalive timeout of 1 ms does.
-func mayEndConnections(pointer string) bool {
-	path := parsePath(pointer)
-	return slices.Contains(path, "typedextensionprotocoloptions") || slices.Contains(path, "upstreamconnectionoptions")
-}
-
-func effectOf(w translators.Written) effect {
-	if w.NewParent != "" && selectsProtocol(parsePath(w.NewParent)) {
-		return unlisted
-	}
-	resourceType, path := ResourceType(w), parsePath(w.Path)
-	found := effectAt(resourceType, path, field.contains)
-	if found != unlisted || len(w.Created) == 0 || selectsProtocol(path) {
-		return found
-	}
-	// A new object, such as http2ProtocolOptions around a window size, has the effect of its content.
-	found = harmless
-	for _, leaf := range w.Created {
-		found = max(found, effectAt(resourceType, parsePath(leaf), field.containsOrIsInside))
-	}
-	return found
-}
-
-// selectsProtocol reports whether creating the object at path can change a cluster's protocol. An HTTP/2 window in a new
-// explicitHttpConfig switches an HTTP/1 backend to HTTP/2.
-func selectsProtocol(path []string) bool {
-	return slices.Contains(path, "typedextensionprotocoloptions") && path[len(path)-1] != "commonhttpprotocoloptions"
-}
-
-// effectAt returns the least effect of the fields that match the path.
-func effectAt(resourceType string, path []string, matches func(field, []string) bool) effect {
-	least := unlisted
-	for _, f := range fieldsByType()[resourceType] {
-		if matches(f, path) {
-			least = min(least, f.effect)
-		}
-	}
-	return least
-}
-
-// field is one path of the table.
-type field struct {
-	path   []string
-	effect effect
-}
-
-var fieldsByType = sync.OnceValue(func() map[string][]field {
-	all := map[string][]field{}
-	for _, r := range table {
-		for _, p := range r.parents {
-			for name := range strings.FieldsSeq(r.fields) {
-				all[p.resourceType] = append(all[p.resourceType], field{parsePath(p.path + "/" + name), r.effect})
+// NewIndex returns nil if the result has no patch.
+func NewIndex(r *translators.Result) *Index {
+	var x *Index
+	for _, list := range r.Written {
+		// prepended has the next index of each list whose start a translator has just extended.
+		prepended := map[string]int{}
+		for i := range list {
+			if list[i].Phase != "xds" {
+				continue
+			}
+			if x == nil {
+				x = &Index{result: r, program: r.Effective(), byOwner: map[owner][]*Patch{},
+					routesInIR: map[owner]map[owner]int{}, matchDigests: map[owner]string{}}
+			}
+			insertions := asInsertions(list[i])
+			for j := range insertions {
+				x.add(&insertions[j], prepended)
+			}
+			if insertions == nil {
+				x.add(&list[i], prepended)
 			}
 		}
 	}
-	return all
-})
-
-// parsePath splits a JSON pointer. It drops case and underscores, because protobuf JSON has two spellings.
-func parsePath(pointer string) []string {
-	return strings.Split(strings.ToLower(strings.ReplaceAll(pointer, "_", "")), "/")[1:]
-}
-
-// contains reports whether the path is at or below the field.
-func (f field) contains(path []string) bool {
-	return len(path) >= len(f.path) && matchesAll(f.path, path[:len(f.path)])
-}
-
-// containsOrIsInside also accepts a leaf that is a message above the field, which is then empty. A list is a leaf whatever it holds.
-func (f field) containsOrIsInside(leaf []string) bool {
-	if len(leaf) >= len(f.path) {
-		return f.contains(leaf)
+	if x != nil {
+		x.markFailOpenServers()
+		x.markPartlyPatchedRoutes()
 	}
-	isList := f.path[len(leaf)] == "*"
-	return !isList && matchesAll(f.path[:len(leaf)], leaf)
+	return x
 }
 
-func matchesAll(patterns, segments []string) bool {
-	return slices.EqualFunc(patterns, segments, func(pattern, segment string) bool { return pattern == "*" || pattern == segment })
+func (x *Index) add(w *translators.Written, prepended map[string]int) {
+	p := &Patch{Written: w, steps: stepsOf(w), isIgnored: x.isIgnored(w.Module)}
+	p.effect = effectOf(p)
+	x.setOwner(p)
+	var path []string
+	for _, s := range p.steps[p.depth:] {
+		path = append(path, s.identity())
+	}
+	isFirst := p.inserts() && prepends(p, prepended)
+	if isFirst { // The element that it precedes does not matter.
+		path[len(path)-1] = "(start)"
+	}
+	if p.owner.kind <= ofAddedCluster {
+		path = append(path, w.Kind, w.Name)
+	}
+	p.Key = fmt.Sprintf("%s %q %t %s", w.Module, path, p.inserts(), canonical(w.After))
+	// A route that is inserted between others, or gets another match, guards other requests after any edit of the matches around it.
+	if p.owner.kind == ofHost && p.reordersRequests() && !isFirst {
+		p.Key += x.matchesOf(p.owner)
+	}
+	x.all = append(x.all, p)
+	x.byOwner[p.owner] = append(x.byOwner[p.owner], p)
+}
+
+// prepends reports whether only the same translator's new elements precede an inserted one.
+func prepends(p *Patch, next map[string]int) bool {
+	last := strings.LastIndexByte(p.Path, '/')
+	list := p.Module + " " + p.Name + " " + p.Path[:last]
+	if p.Path[last+1:] != strconv.Itoa(next[list]) || p.steps[len(p.steps)-1].isEnd {
+		return false
+	}
+	next[list]++
+	return true
+}
+
+func (x *Index) isIgnored(module string) bool {
+	if x.result.Snapshot == nil {
+		return false
+	}
+	ref := TranslatorOf(module)
+	return IsIgnored(x.result.Snapshot.Get(ref.GroupKind(), ref.Namespace, ref.Name))
+}
+
+// IsIgnored reports whether a Translator, which may be nil, has IgnoreAnnotation.
+func IsIgnored(translator *snapshot.Object) bool {
+	return translator != nil && translator.Annotations[IgnoreAnnotation] == "true"
+}
+
+// All returns the patches in the order of their writes.
+func (x *Index) All() []*Patch {
+	if x == nil {
+		return nil
+	}
+	return x.all
+}
+
+// Ignored returns the sorted translators whose patches would leave some requests undecided without IgnoreAnnotation.
+func (x *Index) Ignored() (names []string) {
+	for _, p := range x.All() {
+		if p.isIgnored && p.IsUnlisted() {
+			names = append(names, p.Module)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Select returns an index with the patches that keep accepts, or nil if there are none.
+func (x *Index) Select(keep func(*Patch) bool) *Index {
+	kept := slices.DeleteFunc(slices.Clone(x.All()), func(p *Patch) bool { return !keep(p) })
+	if len(kept) == 0 {
+		return nil
+	}
+	part := *x
+	part.all = kept
+	part.byOwner = map[owner][]*Patch{}
+	for _, p := range kept {
+		part.byOwner[p.owner] = append(part.byOwner[p.owner], p)
+	}
+	return &part
+}
+
+// Digest is equal for two indexes that have the same patches on the same owners. It is "" for nil.
+func (x *Index) Digest() string {
+	if x == nil {
+		return ""
+	}
+	var lines []string
+	for _, p := range x.all {
+		lines = append(lines, fmt.Sprint(p.owner, p.Key))
+	}
+	slices.Sort(lines)
+	return fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(lines, "\n"))))
+}
+
+// Difference returns a patch that only one of the lists has, or nil.
+func Difference(old, now []*Patch) *Patch {
+	if p := FirstMissing(old, now); p != nil {
+		return p
+	}
+	return FirstMissing(now, old)
+}
+
+// FirstMissing returns a wanted patch that the list lacks, or nil.
+func FirstMissing(wanted, list []*Patch) *Patch {
+	for _, p := range wanted {
+		if !slices.ContainsFunc(list, func(other *Patch) bool { return other.Key == p.Key }) {
+			return p
+		}
+	}
+	return nil
 }

@@ -1,6 +1,7 @@
 package xdswrites
 
 import (
+	"encoding/json"
 	"os"
 	"slices"
 	"strings"
@@ -17,7 +18,6 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"github.com/chancery-gateway/chancery/translators"
-	"github.com/chancery-gateway/chancery/translators/envoy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -54,9 +54,17 @@ func hasPath(m protoreflect.MessageDescriptor, path []string) bool {
 	return slices.ContainsFunc(packed[m.Name()], func(inner proto.Message) bool { return hasPath(inner.ProtoReflect().Descriptor(), rest) })
 }
 
+func allRows() []row {
+	rows := slices.Clone(table)
+	for _, r := range insertions {
+		rows = append(rows, r.row)
+	}
+	return rows
+}
+
 func TestEveryListedPathExistsInEnvoy(t *testing.T) {
 	t.Parallel()
-	for _, r := range table {
+	for _, r := range allRows() {
 		for _, p := range r.parents {
 			resource, err := protoregistry.GlobalTypes.FindMessageByURL(p.resourceType)
 			if err != nil {
@@ -82,7 +90,12 @@ func TestManualHasEveryRowWithItsReason(t *testing.T) {
 		t.Fatal(err)
 	}
 	ignoredBy := map[effect]string{harmless: "All", unpredicted: "Tests"}
-	for _, r := range table {
+	for _, r := range insertions {
+		if elements := "`" + strings.Join(r.elements, "`, `") + "`"; !strings.Contains(string(page), elements) {
+			t.Errorf("the page lacks %s", elements)
+		}
+	}
+	for _, r := range allRows() {
 		if r.reason == "" {
 			t.Errorf("the row %q has no reason", r.fields)
 		}
@@ -91,8 +104,8 @@ func TestManualHasEveryRowWithItsReason(t *testing.T) {
 			t.Errorf("the page lacks %s", cells)
 		}
 	}
-	if rows := strings.Count(string(page), "` | All | ") + strings.Count(string(page), "` | Tests | "); rows != len(table) {
-		t.Errorf("the page has %d rows, and the table %d", rows, len(table))
+	if rows := strings.Count(string(page), "` | All | ") + strings.Count(string(page), "` | Tests | "); rows != len(allRows()) {
+		t.Errorf("the page has %d rows, and the table %d", rows, len(allRows()))
 	}
 }
 
@@ -104,12 +117,29 @@ func write(resourceType, path string, leaves ...string) translators.Written {
 	return w
 }
 
+// insert is the write of one element at the start of a list.
+func insert(resourceType, list, element string) translators.Written {
+	w := write(resourceType, list+"/0")
+	w.After = json.RawMessage(element)
+	for range strings.Count(w.Path, "/") {
+		w.Landmarks = append(w.Landmarks, json.RawMessage("{}"))
+	}
+	return w
+}
+
+func indexOf(program *ir.Program, w translators.Written) *Index {
+	return NewIndex(&translators.Result{Program: program, Written: [][]translators.Written{{w}}})
+}
+
 func TestEffectOfAWrite(t *testing.T) {
 	t.Parallel()
 	const (
 		manager = "/filterChains/0/filters/0/typedConfig"
 		options = "/typedExtensionProtocolOptions/envoy.extensions.upstreams.http.v3.HttpProtocolOptions"
+		limit   = `{"name": "limit", "typedConfig": {"@type": "type.googleapis.com/envoy.extensions.filters.network.connection_limit.v3.ConnectionLimit"}}`
 	)
+	replacement := insert(ir.TypeListener, "/filterChains/0/filters", limit)
+	replacement.Before = json.RawMessage(`{"name": "rbac"}`)
 	for name, c := range map[string]struct {
 		write translators.Written
 		want  effect
@@ -117,7 +147,7 @@ func TestEffectOfAWrite(t *testing.T) {
 		"a buffer size":               {write(ir.TypeCluster, "/perConnectionBufferLimitBytes"), harmless},
 		"the other spelling":          {write(ir.TypeCluster, "/per_connection_buffer_limit_bytes"), harmless},
 		"a field of another type":     {write(ir.TypeRouteConfig, "/perConnectionBufferLimitBytes"), unlisted},
-		"below a listed field":        {write(ir.TypeListener, manager+"/accessLog/1/typedConfig"), harmless},
+		"below a listed field":        {write(ir.TypeListener, manager+"/accessLog/1/typedConfig"), unpredicted},
 		"above a listed field":        {write(ir.TypeListener, manager+"/http2ProtocolOptions"), unlisted},
 		"a whole resource":            {write(ir.TypeCluster, ""), unlisted},
 		"a longer name":               {write(ir.TypeListener, manager+"/accessLogger"), unlisted},
@@ -135,8 +165,16 @@ func TestEffectOfAWrite(t *testing.T) {
 		"the deprecated options":      {write(ir.TypeCluster, "/http2ProtocolOptions", "/initialStreamWindowSize"), unlisted},
 		"DNS refresh":                 {write(ir.TypeCluster, "/clusterType/typedConfig/dnsRefreshRate"), harmless},
 		"a route's trace":             {write(ir.TypeRouteConfig, "/virtualHosts/3/routes/12/tracing", "/overallSampling/numerator"), harmless},
+		"a route's tags":              {write(ir.TypeRouteConfig, "/virtualHosts/3/routes/12/tracing", "/customTags"), unpredicted},
+		"a tracer":                    {write(ir.TypeListener, manager+"/tracing/provider"), unpredicted},
+		"a connection limit":          {insert(ir.TypeListener, "/filterChains/0/filters", limit), harmless},
+		"another network filter":      {insert(ir.TypeListener, "/filterChains/0/filters", `{"name": "limit", "typedConfig": {"@type": "type.googleapis.com/a.B"}}`), unlisted},
+		"a limit in a filter's place": {replacement, unlisted},
+		"a backend's software":        {insert(ir.TypeRouteConfig, "/responseHeadersToRemove", `"X-Powered-By"`), harmless},
+		"a backend's cache-control":   {insert(ir.TypeRouteConfig, "/responseHeadersToRemove", `"cache-control"`), unpredicted},
+		"versions of TLS":             {write(ir.TypeListener, "/filterChains/0/transportSocket/typedConfig/commonTlsContext/tlsParams", "/tlsMinimumProtocolVersion"), unpredicted},
 		"a request header":            {write(ir.TypeRouteConfig, "/virtualHosts/0/requestHeadersToAdd/0"), unpredicted},
-		"curves":                      {write(ir.TypeListener, "/filterChains/0/transportSocket/typedConfig/commonTlsContext/tlsParams/ecdhCurves"), unpredicted},
+		"curves":                      {write(ir.TypeListener, "/filterChains/0/transportSocket/typedConfig/commonTlsContext/tlsParams/ecdhCurves"), harmless},
 		"early headers":               {write(ir.TypeListener, manager+"/earlyHeaderMutationExtensions"), unlisted},
 		"an optional PROXY header":    {write(ir.TypeListener, "/listenerFilters/0/typedConfig/allowRequestsWithoutProxyProtocol"), unlisted},
 		"the order of routes":         {write(ir.TypeRouteConfig, "/virtualHosts/0/routes/0"), unlisted},
@@ -144,57 +182,14 @@ func TestEffectOfAWrite(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := &translators.Result{Written: [][]translators.Written{{c.write}}}
-			if got := len(MayWidenAccess(r)) > 0; got != (c.want > harmless) {
-				t.Errorf("may widen access: %t", got)
-			}
-			if got := len(MayChangePredictions(r)) > 0; got != (c.want == unlisted) {
-				t.Errorf("may change predictions: %t", got)
+			if got := indexOf(&ir.Program{}, c.write).All()[0].effect; got != c.want {
+				t.Errorf("got the effect %d, want %d", got, c.want)
 			}
 		})
 	}
 }
 
-func TestAddedClusterIsHarmlessOnlyForTelemetry(t *testing.T) {
-	t.Parallel()
-	const (
-		extensions = "type.googleapis.com/envoy.extensions."
-		server     = `"grpcService": {"envoyGrpc": {"clusterName": "added"}}`
-		tracer     = `"tracing": {"provider": {"name": "t", "typedConfig": {"@type": "type.googleapis.com/envoy.config.trace.v3.OpenTelemetryConfig", ` + server + `}}},`
-	)
-	for name, c := range map[string]struct {
-		fields, filter string
-		mayWiden       bool
-	}{
-		"a tracer names it": {fields: tracer},
-		"a guard names it too": {fields: tracer, mayWiden: true,
-			filter: `{"name": "f", "typedConfig": {"@type": "` + extensions + `filters.http.ext_authz.v3.ExtAuthz", ` + server + `}},`},
-		"a script calls it": {fields: tracer, mayWiden: true,
-			filter: `{"name": "f", "typedConfig": {"@type": "` + extensions + `filters.http.lua.v3.Lua", "defaultSourceCode": {"inlineString": "h:httpCall([[added]])"}}},`},
-		"nothing names it":               {mayWiden: true},
-		"another text contains its name": {fields: tracer + `"serverName": "added.example.com",`},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			l, err := envoy.Parse(ir.TypeListener, []byte(`{"name": "l", "address": {"socketAddress": {"address": "127.0.0.1", "portValue": 80}},
-				"filterChains": [{"filters": [{"name": "http", "typedConfig": {
-					"@type": "`+extensions+`filters.network.http_connection_manager.v3.HttpConnectionManager", "statPrefix": "http", "routeConfig": {}, `+c.fields+`
-					"httpFilters": [`+c.filter+`{"name": "envoy.filters.http.router", "typedConfig": {"@type": "`+extensions+`filters.http.router.v3.Router"}}]}}]}]}`), nil)
-			if err != nil {
-				t.Fatal(err)
-			}
-			w := write(ir.TypeCluster, "")
-			w.Op = "add"
-			w.Name = "added"
-			r := &translators.Result{Written: [][]translators.Written{{w}}, Resources: ir.ResourceSet{ir.TypeListener: {l}}}
-			if got := len(MayWidenAccess(r)) > 0; got != c.mayWiden {
-				t.Errorf("may widen access: %t", got)
-			}
-		})
-	}
-}
-
-func TestKeepaliveCanTurnOffAGuardThatFailsOpen(t *testing.T) {
+func TestAnyPatchCanTurnOffAGuardThatFailsOpen(t *testing.T) {
 	t.Parallel()
 	const pings = "/typedExtensionProtocolOptions/x/explicitHttpConfig/http2ProtocolOptions/connectionKeepalive"
 	guard := func(cluster string, failsOpen bool) *ir.Feature {
@@ -203,6 +198,7 @@ func TestKeepaliveCanTurnOffAGuardThatFailsOpen(t *testing.T) {
 	route := &ir.Route{Features: []*ir.Feature{guard("open", true), guard("closed", false)}}
 	chain := &ir.FilterChain{HTTP: &ir.HTTPChain{Filters: []*ir.Filter{{Config: &ir.ExtAuthz{Cluster: "service", FailureModeAllow: true}}}}}
 	program := &ir.Program{
+		Clusters:     []*ir.Cluster{{Name: "closed"}, {Name: "open"}, {Name: "service"}},
 		Listeners:    []*ir.Listener{{Chains: []*ir.FilterChain{chain}}},
 		RouteConfigs: []*ir.RouteConfig{{VirtualHosts: []*ir.VirtualHost{{Routes: []*ir.Route{route}}}}},
 	}
@@ -213,13 +209,12 @@ func TestKeepaliveCanTurnOffAGuardThatFailsOpen(t *testing.T) {
 		{"open", pings, true},
 		{"service", pings, true},
 		{"closed", pings, false},
-		{"open", "/perConnectionBufferLimitBytes", false},
+		{"open", "/perConnectionBufferLimitBytes", true},
 	} {
 		w := write(ir.TypeCluster, c.path)
 		w.Name = c.cluster
-		r := &translators.Result{Program: program, Written: [][]translators.Written{{w}}}
-		if got := len(MayWidenAccess(r)) > 0; got != c.mayWiden || len(MayChangePredictions(r)) > 0 {
-			t.Errorf("%+v: may widen access: %t", c, got)
+		if p := indexOf(program, w).All()[0]; p.MayWiden() != c.mayWiden || p.IsUnlisted() {
+			t.Errorf("%+v: got the effect %d", c, p.effect)
 		}
 	}
 }

@@ -1,0 +1,44 @@
+package inventory
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/xdswrites"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// patchedObjects returns a translator for each route object whose requests pass a patch that can remove a guard.
+func patchedObjects(all *xdswrites.Index, p *ir.Program) map[snapshot.Ref]string {
+	mayWiden := all.Select((*xdswrites.Patch).MayWiden)
+	if mayWiden == nil {
+		return nil
+	}
+	unlisted, translators := mayWiden.Select((*xdswrites.Patch).IsUnlisted), map[snapshot.Ref]string{}
+	mark := func(origins []ir.Origin, chain *ir.FilterChain, r *ir.Route, onTheWay []*xdswrites.Patch) {
+		// Even a connect timeout can turn off a guard that fails open.
+		patches := slices.Concat(onTheWay, unlisted.OnClusters(xdswrites.Backends(chain, r)...), mayWiden.OnClusters(xdswrites.GuardServers(chain, r)...))
+		for _, origin := range origins {
+			if len(patches) > 0 {
+				translators[origin] = cmp.Or(translators[origin], patches[0].Module)
+			}
+		}
+	}
+	for _, l := range p.Listeners {
+		for _, chain := range l.Chains {
+			shared := append(unlisted.Everywhere(), unlisted.OnConnection(l.Name, chain)...)
+			if chain.HTTP == nil {
+				mark(chain.Origins, chain, nil, shared)
+				continue
+			}
+			config := cmp.Or(ir.Find(p.RouteConfigs, chain.HTTP.RouteConfig), &ir.RouteConfig{})
+			for _, host := range config.VirtualHosts {
+				for _, r := range host.Routes {
+					mark(r.Origins, chain, r, slices.Concat(shared, unlisted.OnRoute(config.Name, host.Name, r)))
+				}
+			}
+		}
+	}
+	return translators
+}
