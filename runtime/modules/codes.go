@@ -2,6 +2,7 @@ package modules
 
 import (
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/envoy"
 )
 
 var (
@@ -20,9 +21,7 @@ var (
 	codeInvalid = snapshot.Invalid.Code("CH-EXTEND-004", "Invalid output of a Wasm module",
 		"The output is invalid or uses a name that already exists.",
 		"Fix the Wasm module. The invalid output is not served.")
-	codeRejected = snapshot.Notice.Code("CH-EXTEND-005", "A Wasm module's change was rejected",
-		"The validator rejected a resource that a Wasm module changed, or the resource has a dangling reference.",
-		"Fix the module. The rejected part fails closed; with failure policy skip, it is served without the change.")
+	codeRejected = envoy.CodeChangeRejected
 	// CodeSpec reports an invalid field of a Translator.
 	CodeSpec = snapshot.Notice.Code("CH-EXTEND-006", "Invalid Translator",
 		"A Translator object, or a NAME.json file in --modules, is invalid.",

@@ -156,6 +156,7 @@ func decodeNode(i abi.Item, original node, origins []ir.Origin, kept bool) (node
 				r.Defaults = old.Defaults
 				r.Sources = old.Sources
 				r.RestoreReason(old)
+				wasmroutes.RestoreOptional(r, old)
 				if reflect.DeepEqual(old, r) {
 					v.Routes[k] = old
 				}

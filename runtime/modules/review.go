@@ -108,6 +108,16 @@ type errorKey struct {
 	code   *snapshot.Code
 	object snapshot.Ref
 	path   string
+	// module is set for an omitted filter, because two modules can each have one on the same route.
+	module string
+}
+
+func errorKeyOf(d snapshot.Diagnostic) errorKey {
+	key := errorKey{code: d.Code, object: d.Object, path: d.Path}
+	if d.Code == codeRejected {
+		key.module = d.Detail
+	}
+	return key
 }
 
 // errorsWith returns the errors and the outages of a dry run with a set of modules. Errors that a module itself reports are
@@ -129,7 +139,7 @@ func (m *Modules) errorsWith(ctx context.Context, set *wasm.Set) (map[errorKey]s
 		// The module asks for this error. Rejecting it would leave the address lists open until the next restart.
 		isRequested := d.Code == wasmroutes.CodeUntrustedProxy
 		if d.Severity == snapshot.Error && !isReported && !isAboutClaim && !isRequested {
-			errs[errorKey{d.Code, d.Object, d.Path}] = d
+			errs[errorKeyOf(d)] = d
 		}
 	}
 	return errs, extender.outages, nil

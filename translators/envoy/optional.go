@@ -117,3 +117,53 @@ func (e *Emitter) validateOptional(part any, what, name string, origins []ir.Ori
 	u.diagnostics = u.errs.Diagnostics(checks.UnitName(what, name), checks.EffectOmitted, origins)
 	return u.diagnostics
 }
+
+// CodeChangeRejected reports an invalid change of a translator. For an omitted filter, Detail has the translator's name.
+var CodeChangeRejected = snapshot.Notice.Code("CH-EXTEND-005", "A translator's change was rejected",
+	"The validator rejected a resource that a translator changed or a filter that it added, or the resource has a dangling reference.",
+	"Fix the translator. The rejected part fails closed; with failure policy skip, it is served without the change.")
+
+// withoutRejectedFilters returns a route and its translated features without the optional custom filters that Envoy rejects.
+func withoutRejectedFilters(r *ir.Route, list []*cachedFeature) (_ *ir.Route, kept []*cachedFeature, diagnostics []snapshot.Diagnostic) {
+	if !slices.ContainsFunc(list, isOmitted) {
+		return r, list, nil
+	}
+	served := *r
+	served.Features = nil
+	for i, c := range list {
+		x := r.Features[i]
+		if !isOmitted(c) {
+			served.Features = append(served.Features, x)
+			kept = append(kept, c)
+			continue
+		}
+		subject := x.String() + " of translator " + x.OptionalFor
+		// These remain errors, so that an upgrade is rejected. Their code does not make the route fall back to its previous version.
+		for _, d := range c.Errs.Diagnostics(subject, checks.EffectOmitted, checks.OrElse(x.Origins, r.Origins)) {
+			d.Code = CodeChangeRejected
+			d.Path = x.At
+			d.Detail = x.OptionalFor
+			diagnostics = append(diagnostics, d)
+		}
+	}
+	return &served, kept, diagnostics
+}
+
+func isOmitted(c *cachedFeature) bool {
+	if len(c.Errs) == 0 || c.key.feature == nil || c.key.feature.OptionalFor == "" {
+		return false
+	}
+	return !slices.ContainsFunc(c.Errs, func(err checks.Error) bool { return !isInvalidForEnvoy(err) })
+}
+
+// isInvalidForEnvoy reports whether Envoy has rejected a custom filter, or its configuration violates Envoy's protobuf definitions.
+// Other errors, such as a missing cluster, close the route.
+func isInvalidForEnvoy(err checks.Error) bool {
+	switch err.Code {
+	case checks.CodeRejected, checks.CodeRule:
+		return true
+	case checks.CodeValue:
+		return err.Path == "config" || err.Path == "routeConfig"
+	}
+	return false
+}

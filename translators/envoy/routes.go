@@ -77,8 +77,9 @@ func (e *Emitter) missingClusters(r *ir.Route) []string {
 func (e *Emitter) buildRoute(src, r *ir.Route, missing []string, features []*cachedFeature) *encodedRoute {
 	e.units.Routes++
 	e.sawErrorResponses = e.sawErrorResponses || filters.HasErrorResponses(r)
+	r, features, omitted := withoutRejectedFilters(r, features)
 	set, diagnostics, ok := e.routeGuards(r, features)
-	p := &encodedRoute{diagnostics: diagnostics}
+	p := &encodedRoute{diagnostics: append(omitted, diagnostics...)}
 	if !ok {
 		return e.buildClosedRoute(r, p, nil)
 	}

@@ -34,6 +34,8 @@ type Feature struct {
 	SkipFrom []AddressRange `json:"skipFrom,omitempty"`
 	// AwaitedLists has the sorted names of the missing lists, separated by commas, if AwaitsLists is true.
 	AwaitedLists string `json:"-"`
+	// OptionalFor names the translator that has added this custom filter, if the route is served without a filter that Envoy rejects.
+	OptionalFor string `json:"-"`
 }
 
 // FeatureConfig is implemented by each configuration field of Feature.

@@ -53,6 +53,7 @@ func (t *translation) apply(in *input, text []byte) error {
 		}
 	}
 
+	mayBeOptional := !in.module.Required() && !t.addsClientCertificate(out)
 	var routes []*ir.RouteFragment
 	for i, f := range t.fragments.Routes {
 		replacements, given := byID[i+1]
@@ -61,6 +62,11 @@ func (t *translation) apply(in *input, text []byte) error {
 			continue
 		}
 		for _, r := range replacements {
+			if mayBeOptional {
+				markOptional(r.Route, f.Route, in.module.Name)
+			} else {
+				RestoreOptional(r.Route, f.Route)
+			}
 			t.complete(r.Route, f.Route, in.covering(f.Route), clusters)
 			r.Route.Defaults = f.Route.Defaults
 			if out.Defaults != nil { // A module with its own defaults turns retries off by omitting them.
