@@ -66,7 +66,7 @@ func (a *attempt) load(ctx context.Context) (m *module, err error) {
 				h.drop(m)
 				h.mu.Unlock()
 			}
-			m, err = nil, fault.New(fault.Host, "loading the module failed: %v", reason)
+			m, err = nil, fault.New(fault.Host, "loading the translator failed: %v", reason)
 			h.log.Error("loading a Wasm module failed", "module", a.spec.Name, "panic", reason, "stack", string(debug.Stack()))
 		}
 	}()

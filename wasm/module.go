@@ -210,7 +210,7 @@ func (m *module) translate(ctx context.Context, phase abi.Phase, unit *Unit, in 
 	defer cancel()
 	after, writes, err := apply(applyCtx, items, response.Operations, &m.scope, func(i *abi.Item) bool { return !m.visible(i) })
 	if err != nil {
-		return nil, spent, err
+		return nil, spent, m.withRuleLine(err, "mutate", "generate")
 	}
 	for i := range writes {
 		writes[i].Module, writes[i].Digest, writes[i].priority = m.spec.Name, m.code.info.Digest, m.spec.Priority

@@ -129,7 +129,7 @@ func (h *Host) Rollback(name string) error {
 	defer h.mu.Unlock()
 	mh := h.histories[name]
 	if mh == nil {
-		return fault.New(fault.Unknown, "no module %q is configured", safetext.Escape(name, 100))
+		return fault.New(fault.Unknown, "no translator %q is configured", safetext.Escape(name, 100))
 	}
 	return mh.rollback(fault.New(fault.Regression, "rolled back by an operator"))
 }
@@ -164,7 +164,7 @@ func (h *Host) Reset(name string) error {
 	defer h.mu.Unlock()
 	mh := h.histories[name]
 	if mh == nil {
-		return fault.New(fault.Unknown, "no module %q is configured", safetext.Escape(name, 100))
+		return fault.New(fault.Unknown, "no translator %q is configured", safetext.Escape(name, 100))
 	}
 	if mh.live != nil {
 		mh.live.breakers.reset()

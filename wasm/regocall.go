@@ -88,6 +88,25 @@ func (r *meteredRules) evaluate(ctx context.Context, input []byte, limit int64) 
 	return nil, steps, nil
 }
 
+// ruleLocator is implemented by Rules that know their source text.
+type ruleLocator interface {
+	// Line returns the line of the only rule that has one of the names, or 0.
+	Line(names ...string) int
+}
+
+// withRuleLine adds a line to an error about a result of the named rules. Results are merged into one set, so the line is known
+// only if there is one such rule.
+func (m *module) withRuleLine(err error, names ...string) error {
+	if err == nil || !m.isRego() {
+		return err
+	}
+	locator, hasLines := m.code.rules.rules.(ruleLocator)
+	if !hasLines || locator.Line(names...) == 0 {
+		return err
+	}
+	return fmt.Errorf("%w (source.rego:%d)", err, locator.Line(names...))
+}
+
 // regoCall collects the response of a Rego translator for one unit.
 type regoCall struct {
 	module  *module
@@ -166,7 +185,7 @@ func (c *regoCall) translate(ctx context.Context, item abi.Item) error {
 		return err
 	}
 	if len(results["deny"]) > 0 {
-		return c.deny(results["deny"])
+		return c.module.withRuleLine(c.deny(results["deny"]), "deny")
 	}
 	if c.phase == abi.Attach && len(results["mutate"]) == 0 {
 		if key := c.selectingAnnotation(); key != "" {
@@ -176,7 +195,7 @@ func (c *regoCall) translate(ctx context.Context, item abi.Item) error {
 	if len(results["mutate"]) > 0 {
 		steps, err := mutation.Steps(item.Value, results["mutate"])
 		if err != nil {
-			return fmt.Errorf("mutate: %w", err)
+			return c.module.withRuleLine(fmt.Errorf("mutate: %w", err), "mutate")
 		}
 		if len(steps) > 0 {
 			c.add(abi.Operation{Op: abi.Patch, Kind: item.Kind, Namespace: item.Namespace, Name: item.Name, Patch: steps, Reason: "rule mutate"})
@@ -184,7 +203,7 @@ func (c *regoCall) translate(ctx context.Context, item abi.Item) error {
 	}
 	for _, result := range results["generate"] {
 		if err := c.generate(id, result); err != nil {
-			return fmt.Errorf("generate: %w", err)
+			return c.module.withRuleLine(fmt.Errorf("generate: %w", err), "generate")
 		}
 	}
 	return nil

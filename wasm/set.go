@@ -210,7 +210,7 @@ func (s *Set) resultFor(ctx context.Context, m *module, p abi.Phase, u *Unit, in
 	healthy := true
 	defer func() { // a panic in the host or in a hook fails only this unit
 		if reason := recover(); reason != nil {
-			a, err = nil, fault.New(fault.Host, "running the module failed: %v", reason)
+			a, err = nil, fault.New(fault.Host, "running the translator failed: %v", reason)
 			s.host.log.Error("running a module failed", "module", m.spec.Name, "panic", reason, "stack", string(debug.Stack()))
 		}
 		if !s.dryRun {

@@ -124,7 +124,7 @@ func (s *Spec) check() error {
 		return fault.New(fault.NoDigest, "sha256: it is required for the remote source %s", s.Source)
 	}
 	if len(s.Grant.Phases) > 0 && s.Grant.Namespaces == nil {
-		return bad("grant.namespaces", `it is required; list the namespaces that the module applies to, or "*" for all`)
+		return bad("grant.namespaces", `it is required; list the namespaces that the translator applies to, or "*" for all`)
 	}
 	for i, w := range s.Grant.Writes {
 		if w.Kind == "*" {
@@ -154,12 +154,12 @@ func (s *Spec) checkGrant(m *abi.Manifest) error {
 	}
 	for _, p := range s.Phases {
 		if !slices.Contains(m.Phases, p) {
-			return fault.New(fault.Grant, "phases: the module has no phase %s", p)
+			return fault.New(fault.Grant, "phases: the translator has no phase %s", p)
 		}
 	}
 	for _, k := range m.Reads {
 		if !s.Grant.allowsRead(k) && !slices.Contains(m.Optional.Reads, k) {
-			return fault.New(fault.Grant, "the module reads %s; grant.reads does not include it", k)
+			return fault.New(fault.Grant, "the translator reads %s; grant.reads does not include it", k)
 		}
 	}
 	for _, k := range s.Grant.Status {

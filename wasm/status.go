@@ -108,7 +108,7 @@ func (h *Host) Find(name string) (Status, error) {
 			return s, nil
 		}
 	}
-	return Status{}, fault.New(fault.Unknown, "no module %q is configured", safetext.Escape(name, 100))
+	return Status{}, fault.New(fault.Unknown, "no translator %q is configured", safetext.Escape(name, 100))
 }
 
 func (m *module) version(since time.Time) Version {

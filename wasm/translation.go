@@ -365,7 +365,7 @@ func searchCost(err error) int {
 }
 
 func tooManyFailures(tenant string) error {
-	return fault.New(fault.Open, "the module failed on too many objects in namespace %q; fix those first", tenant)
+	return fault.New(fault.Open, "the translator failed on too many objects in namespace %q; fix those first", tenant)
 }
 
 func (a *unitResult) items() []abi.Item {

@@ -161,6 +161,20 @@ func (t *Translator) checkSetsAreUsed() *snapshot.Diagnostic {
 	return nil
 }
 
+// Line returns the line of the only rule that has one of the names, or 0 if there are several.
+func (t *Translator) Line(names ...string) (line int) {
+	for _, r := range t.source.parsed.Rules {
+		if !slices.Contains(names, headName(r)) {
+			continue
+		}
+		if line != 0 {
+			return 0
+		}
+		line = r.Location.Row
+	}
+	return line
+}
+
 // Evaluate returns the results of the rules deny, generate and mutate for an input in JSON, sorted within each rule. If the
 // evaluation is stopped for its time or its memory, steps exceeds maxSteps.
 func (t *Translator) Evaluate(ctx context.Context, input []byte, maxSteps int64) (results map[string][]json.RawMessage, steps int64, err error) {

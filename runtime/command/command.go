@@ -129,7 +129,7 @@ func execute(ctx context.Context, env *cli.Env, root *cobra.Command, isServer bo
 }
 
 const long = `Chancery is a control plane for Envoy. It compiles Kubernetes routing objects to Envoy
-configuration, applies Rego policies and Wasm modules, and serves the result over xDS.
+configuration, applies Rego policies and translators, and serves the result over xDS.
 
 PATH is a file, a directory (searched recursively for .yaml, .yml and .json), or - for
 standard input. Settings come from flags, environment variables and chancery.yaml.

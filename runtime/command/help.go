@@ -27,7 +27,7 @@ var tasks = []struct {
 	{"Try Chancery:", []string{"demo"}},
 	{"Check manifests:", []string{"review", "check", "test", "replay", "explain", "routes", "diff", "compile"}},
 	{"Run a gateway:", []string{"serve", "entrypoint", "proxy", "status", "settings"}},
-	{"Write policies and Wasm modules:", []string{"policy", "module"}},
+	{"Write policies and translators:", []string{"policy", "module"}},
 }
 
 func init() {

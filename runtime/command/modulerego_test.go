@@ -74,3 +74,29 @@ func TestCommandsExplainARegoTranslator(t *testing.T) {
 		t.Errorf("the help asks for a Wasm module:\n%s", out)
 	}
 }
+
+func TestErrorsAboutARegoResultNameTheLineOfItsRule(t *testing.T) {
+	t.Setenv("CHANCERY_STATE_DIR", t.TempDir())
+	const (
+		ungranted = `mutate contains {"op": "set", "path": "/altStatName", "value": "a"}`
+		granted   = `mutate contains {"op": "set", "path": "/connectTimeout", "value": "7s"}`
+	)
+	for name, c := range map[string]struct{ rules, want, position string }{
+		"outside the grant":    {ungranted, "check grant.writes[].fields", " (source.rego:3)"},
+		"malformed mutate":     {`mutate contains {"op": "put", "path": "/a", "value": 1}`, "must be set, default, remove or insert", " (source.rego:3)"},
+		"malformed generate":   {granted + "\ngenerate contains 7", "found 7", " (source.rego:4)"},
+		"deny":                 {granted + "\ndeny contains \"too slow\"", "denied: too slow", " (source.rego:4)"},
+		"one of several rules": {granted + "\n" + ungranted, "check grant.writes[].fields", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			enterRepository(t, "site.yaml", regoSite, "t.yaml", fmt.Sprintf(`{apiVersion: chancery.dev/v1alpha1, kind: Translator,
+  metadata: {name: t, namespace: default}, spec: {source: {rego: %q},
+  grant: {namespaces: ["*"], writes: [{kind: xds/envoy.config.cluster.v3.Cluster, fields: [/connectTimeout]}]}}}`,
+				"package chancery.translate.t\n\n"+c.rules))
+			out := expectCommand(t, "", "check site.yaml t.yaml", 1, c.want+c.position)
+			if c.position == "" && strings.Contains(out, "(source.rego:") {
+				t.Errorf("the error guesses a line:\n%s", out)
+			}
+		})
+	}
+}

@@ -54,7 +54,7 @@ func TestValidateExport(t *testing.T) {
 		}
 		return path
 	}
-	if code, out := run("check", "--admission-review", review("noon")); code != exitErrors || !strings.Contains(out, `"allowed": false`) || !strings.Contains(out, "spec.body: module objecting: the text is too short") {
+	if code, out := run("check", "--admission-review", review("noon")); code != exitErrors || !strings.Contains(out, `"allowed": false`) || !strings.Contains(out, "spec.body: translator objecting: the text is too short") {
 		t.Errorf("the review of a bad object exits with %d and prints\n%s", code, out)
 	}
 	if code, out := run("check", "--admission-review", review("other")); code != exitOK || !strings.Contains(out, `"allowed": true`) {

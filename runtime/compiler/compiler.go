@@ -84,7 +84,7 @@ func Compile(ctx context.Context, o Options) (*Result, error) {
 		defer m.Close()
 		m.Take(objects)
 		if err := load.AwaitModules(ctx, m); err != nil {
-			return nil, fmt.Errorf("cannot load Wasm modules: %w", err)
+			return nil, fmt.Errorf("cannot load translators: %w", err)
 		}
 		config.Extender = m
 	}

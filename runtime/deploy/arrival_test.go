@@ -108,7 +108,7 @@ func TestRouteArrivesFirst(t *testing.T) {
 		warnings, _ := author.try(fresh)
 		return strings.Contains(warnings, "CH-EXTEND-008")
 	})
-	store(fresh, "not served until the Wasm module is live")
+	store(fresh, "not served until the translator is live")
 	g.awaitResponse("/fresh/", 503, "")
 	g.awaitResponse("/", 200, "backend")
 	programmed(fmt.Sprintf("file: %q", file), "Programmed")

@@ -2121,10 +2121,10 @@ spec:
             apiVersion: {type: string}
             kind: {type: string}
             metadata: {type: object}
-            status: {type: object, x-kubernetes-preserve-unknown-fields: true, description: Conditions and the live version of the Wasm module.}
+            status: {type: object, x-kubernetes-preserve-unknown-fields: true, description: Conditions and the live version of the translator.}
             spec:
               type: object
-              description: Source, permissions and settings of the Wasm module.
+              description: Source, permissions and settings of the translator.
               required: [source]
               x-kubernetes-validations:
                 - rule: "!has(self.source.http) || self.source.http == '' || has(self.sha256) && self.sha256 != ''"
@@ -2171,13 +2171,13 @@ spec:
                     always: {type: array, items: {type: string}, description: "Route kinds, such as HTTPRoute.gateway.networking.k8s.io, whose objects are all selected."}
                 grant:
                   type: object
-                  description: Permissions of the Wasm module. Anything that is not granted is denied. With source.rego, phases and reads default to those of the written kinds.
+                  description: Permissions of the translator. Anything that is not granted is denied. With source.rego, phases and reads default to those of the written kinds.
                   properties:
-                    phases: {type: array, items: {type: string, enum: [lower, attach, ir, xds]}, description: Phases in which the Wasm module may run.}
+                    phases: {type: array, items: {type: string, enum: [lower, attach, ir, xds]}, description: Phases in which the translator may run.}
                     reads: {type: array, items: {type: string}, description: "Kinds as in the manifest; * for every kind."}
                     writes:
                       type: array
-                      description: Changes that the Wasm module may make.
+                      description: Changes that the translator may make.
                       items:
                         type: object
                         required: [kind]
@@ -2186,7 +2186,7 @@ spec:
                           operations: {type: array, items: {type: string, enum: [add, replace, patch, remove]}, description: Allowed operations. The default is all.}
                           namePrefix: {type: string, description: Prefix that the names of the changed items must have. The default is any name.}
                           fields: {type: array, items: {type: string}, description: "JSON pointers; * matches any member. The default is all fields."}
-                    namespaces: {type: array, items: {type: string}, description: "Namespaces that the Wasm module applies to; * for all."}
+                    namespaces: {type: array, items: {type: string}, description: "Namespaces that the translator applies to; * for all."}
                     status: {type: array, items: {type: string}, description: "Custom kinds, as in reads, whose objects get the conditions Accepted, ResolvedRefs and Ready."}
                     limits:
                       type: object
@@ -2202,7 +2202,7 @@ spec:
                   type: string
                   enum: ["", keep_last_output, skip, block]
                   description: Whether a failed call keeps the last output (the default), is skipped, which fails open, or blocks the affected routes.
-                priority: {type: integer, format: int64, description: "Lower priorities run first. If two Wasm modules write the same field, the higher priority wins. The default is 0."}
+                priority: {type: integer, format: int64, description: "Lower priorities run first. If two translators write the same field, the higher priority wins. The default is 0."}
                 interpreter: {type: boolean, description: "Run in the interpreter, with a deadline but without fuel metering. The default is false."}
                 fresh: {type: boolean, description: "Use a new instance for every call. The default is false."}
                 shadow:

@@ -114,7 +114,7 @@ spec:
 		why = refused(short, metav1.CreateOptions{DryRun: []string{"All"}})
 		return why != ""
 	})
-	for _, part := range []string{"admission.chancery.dev", "MaintenancePage/" + ns + "/short", "spec.body", "module " + ns + "/pages", `"no" is too short`, "say when it is back"} {
+	for _, part := range []string{"admission.chancery.dev", "MaintenancePage/" + ns + "/short", "spec.body", "translator " + ns + "/pages", `"no" is too short`, "say when it is back"} {
 		if !strings.Contains(why, part) {
 			t.Errorf("the rejection lacks %q: %s", part, why)
 		}

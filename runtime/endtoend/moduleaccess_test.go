@@ -40,7 +40,7 @@ func TestModuleUpgradeThatWidensAccessIsReportedOrHeld(t *testing.T) {
 	put(t, file, version("1.3.0", false))
 	health := fmt.Sprint(g.health)
 	status := func() string { return expectCommand(t, 0, "", "status", "--health-port", health) }
-	testenv.Eventually(t, "an equal version is not held", func() bool { return strings.Contains(status(), "module m 1.3.0") })
+	testenv.Eventually(t, "an equal version is not held", func() bool { return strings.Contains(status(), "translator m 1.3.0") })
 	put(t, file, version("1.4.0", true))
 	id := ""
 	testenv.Eventually(t, "the wider version is held", func() bool {

@@ -140,7 +140,7 @@ func TestModules(t *testing.T) {
 		code := command.Run(t.Context(), append(append([]string{"chancery"}, args...), "--health-port", fmt.Sprint(g.health), "--state-dir", g.state), strings.NewReader(""), &out, &out)
 		return code, out.String()
 	}
-	if code, text := run("status"); code != 0 || !strings.Contains(text, "module header 1.1.0") || !strings.Contains(text, "rejected: 1.2.0") {
+	if code, text := run("status"); code != 0 || !strings.Contains(text, "translator header 1.1.0") || !strings.Contains(text, "rejected: 1.2.0") {
 		t.Errorf("status exits with %d\n%s", code, text)
 	}
 	if code, text := run("module", "rollback", "header"); code != 0 {

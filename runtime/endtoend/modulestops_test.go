@@ -65,7 +65,7 @@ func TestBadModuleVersionsAreReportedOrHeld(t *testing.T) {
 						return strings.Contains(s.log.String(), warning) && strings.Contains(s.page("/ambassador/v0/diag/"), warning)
 					})
 					put(t, file, routeModule(fmt.Sprint("1.", i+1, ".1"), "", ""))
-					s.awaitStatus(t, fmt.Sprint("module m 1.", i+1, ".1"), "")
+					s.awaitStatus(t, fmt.Sprint("translator m 1.", i+1, ".1"), "")
 					testenv.Eventually(t, "the end of the warning", func() bool { return s.diagnosticMessage("CH-EXTEND-033", "/") == "" })
 				}
 			}

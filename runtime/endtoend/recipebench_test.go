@@ -152,7 +152,7 @@ func BenchmarkRegoMemory(b *testing.B) {
 	}
 }
 
-// BenchmarkRegoEdit measures the CPU time of a new path among 2,000 routes: without Translators, with ten and with all
+// BenchmarkRegoEdit measures the CPU time of a new path among 2,000 routes: without Translators, with ten and with 28
 // recipes that do not write the routes of a route configuration, and with the others.
 func BenchmarkRegoEdit(b *testing.B) {
 	editMillis := func(count int, translators ...string) float64 {
@@ -171,7 +171,7 @@ func BenchmarkRegoEdit(b *testing.B) {
 	for b.Loop() {
 		plain += editMillis(edits)
 		ten += editMillis(edits, others[:10]...)
-		all += editMillis(edits, others...)
+		all += editMillis(edits, others[:28]...)
 		onRoutes += editMillis(5, recipeManifests(b, recipe.writesRoutes)...)
 	}
 	b.ReportMetric(plain/float64(b.N), "plain-cpu-ms")

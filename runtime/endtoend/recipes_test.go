@@ -2,12 +2,15 @@ package endtoend
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"net/url"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -251,6 +254,17 @@ var recipeChecks = map[string]recipeCheck{
 		size := len(s.get("/bandwidth?size=120000").body)
 		return fmt.Sprint(size, strings.Contains(s.envoy("/stats?usedonly&filter=http_bandwidth_limit.response_enforced"), "enforced"))
 	}},
+	"trial-limit": {without: "200 , 200 , false", with: "200 true, 200 , true", smaller: []string{`"maxTokens": limit`, `"maxTokens": 1`},
+		observe: func(s *recipeSite) string {
+			s.get("/trial-limit") // It takes the only token.
+			over := s.get("/trial-limit").field("Got-X-Over-Limit")
+			isCounted := strings.Contains(s.envoy("/stats?usedonly&filter=^trial.http_local_rate_limit.rate_limited"), "rate_limited")
+			return fmt.Sprintf("%s, %s, %t", over, s.get("/").field("Got-X-Over-Limit"), isCounted)
+		}},
+	"login-cookies": {without: "302 [Lax], 302 [Lax], 200 [Lax]", with: "302 [None], 302 [None], 200 [Lax]", observe: (*recipeSite).sameSiteOfLogin},
+	"host-script": {without: "200 , 200 ", with: "200 blog, 200 ", observe: func(s *recipeSite) string {
+		return s.get("/blog", "Host", "blog.example.com").field("Got-X-Site") + ", " + s.get("/blog").field("Got-X-Site")
+	}},
 }
 
 // recipeResponse has the status 0 if the request failed.
@@ -294,10 +308,10 @@ func (s *recipeSite) send(client, method, url string, headers ...string) recipeR
 	if err != nil {
 		return recipeResponse{}
 	}
-	request.Host = "shop.test"
 	for i := 0; i < len(headers); i += 2 {
 		request.Header.Set(headers[i], headers[i+1])
 	}
+	request.Host = cmp.Or(request.Header.Get("Host"), "shop.test")
 	response, err := transport.RoundTrip(request)
 	if err != nil {
 		return recipeResponse{}
@@ -308,6 +322,35 @@ func (s *recipeSite) send(client, method, url string, headers ...string) recipeR
 		return recipeResponse{}
 	}
 	return recipeResponse{response.StatusCode, response.Header, string(body), response.Close}
+}
+
+// sameSiteOfLogin signs in. It returns the status and the cookies' SameSite values of the redirect to the provider, of the callback,
+// and of a response in which the backend sets a cookie.
+func (s *recipeSite) sameSiteOfLogin() string {
+	var results, jar []string
+	visit := func(path string) recipeResponse {
+		r := s.send("127.0.0.1", "GET", fmt.Sprint("https://127.0.0.1:", s.tlsPort, path), "Cookie", strings.Join(jar, "; "))
+		var values []string
+		for _, line := range r.header.Values("Set-Cookie") {
+			pair, _, _ := strings.Cut(line, ";")
+			if strings.HasSuffix(pair, "=deleted") {
+				continue
+			}
+			jar = append(jar, pair)
+			_, rest, _ := strings.Cut(line, "SameSite=")
+			value, _, _ := strings.Cut(rest, ";")
+			values = append(values, value)
+		}
+		results = append(results, fmt.Sprint(r.status, slices.Compact(values)))
+		return r
+	}
+	provider, err := url.Parse(visit("/login").header.Get("Location"))
+	if err != nil {
+		return err.Error()
+	}
+	visit("/login/oauth2/callback?code=1&state=" + url.QueryEscape(provider.Query().Get("state")))
+	visit("/login?cookie=own")
+	return strings.Join(results, ", ")
 }
 
 // open connects to the clear-text port and writes text. All reads end after the timeout.

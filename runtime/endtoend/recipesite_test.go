@@ -123,6 +123,15 @@ const recipeSiteManifests = `
  validation: {hostname: shop.test, caCertificateRefs: [{group: "", kind: ConfigMap, name: ca}]}}}
 ---
 {apiVersion: v1, kind: Service, metadata: {name: named, namespace: shop}, spec: {type: ExternalName, externalName: localhost, ports: [{port: $web}]}}
+---
+{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: blog, namespace: shop}, spec: {parentRefs: [{name: g}],
+ hostnames: [blog.example.com, shop.test], rules: [{matches: [{path: {value: /blog}}], backendRefs: [{name: web, port: 80}]}]}}
+---
+{apiVersion: v1, kind: Secret, metadata: {name: login, namespace: shop}, stringData: {client-secret: secret}}
+---
+{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: login, namespace: shop}, spec: {
+ targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: login}],
+ oidc: {authorizationUrl: "https://id.test/", token: {url: "http://127.0.0.1:$tokens/", timeout: 1m}, clientId: shop, clientSecretRef: {name: login}}}}
 `
 
 func shopGateway(port int) string {
@@ -168,7 +177,10 @@ func startRecipeSite(t *testing.T, recipes []recipe, args ...string) *recipeSite
 		}
 		fmt.Fprint(w, "page ", r.URL.Path, r.Header.Get("Cookie"))
 	})
-	values := map[string]any{"web": web, "clear": s.clearPort, "tls": s.tlsPort, "proxy": s.proxyPort,
+	tokens := backendOf(t, func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, `{"access_token": "token", "expires_in": 3600}`)
+	})
+	values := map[string]any{"web": web, "tokens": tokens.port, "clear": s.clearPort, "tls": s.tlsPort, "proxy": s.proxyPort,
 		"cert": strconv.Quote(string(cert)), "key": strconv.Quote(string(key))}
 	const errorPages = `error-pages.example.com/service: pages`
 	documents := []string{
@@ -183,6 +195,7 @@ func startRecipeSite(t *testing.T, recipes []recipe, args ...string) *recipeSite
 		shopRoute("named", "", "named", web),
 		shopRoute("dead-backend", errorPages, "dead", 80),
 		shopRoute("dead-processor", "ext-proc.example.com/service: dead", "web", 80),
+		shopRoute("login", "login-cookies.example.com/same-site: None", "web", 80),
 		shopRoute("no-country", "countries.example.com/allow: Sweden", "web", 80),
 	}
 	for _, r := range recipes {
@@ -207,7 +220,7 @@ func startTappedBackend(t testing.TB, tap io.Writer) (port int) {
 	return server.Listener.Addr().(*net.TCPAddr).Port
 }
 
-// describeRequest returns each header and trailer of the request as Got-NAME. The query sets the status and the size of the body.
+// describeRequest returns each header and trailer of the request as Got-NAME. The query sets the status, a cookie and the size of the body.
 func describeRequest(w http.ResponseWriter, r *http.Request) {
 	if _, err := io.Copy(io.Discard, r.Body); err != nil {
 		return
@@ -221,6 +234,9 @@ func describeRequest(w http.ResponseWriter, r *http.Request) {
 	size, _ := strconv.Atoi(r.URL.Query().Get("size"))
 	status, _ := strconv.Atoi(r.URL.Query().Get("status"))
 	w.Header()["X-MiXed-Response"] = []string{"1"}
+	if name := r.URL.Query().Get("cookie"); name != "" {
+		w.Header().Set("Set-Cookie", name+"=1; SameSite=Lax")
+	}
 	w.Header().Set("Peer", r.RemoteAddr)
 	w.Header().Set("Server", "backend")
 	w.Header().Set("X-Powered-By", "PHP")

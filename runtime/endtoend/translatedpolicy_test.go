@@ -126,7 +126,7 @@ func TestBasicAuthReadsKeysOfOtherGateways(t *testing.T) {
 
 func TestRouteStatusNamesTranslatedPolicy(t *testing.T) {
 	t.Parallel()
-	for marker, cause := range map[string]string{"USER": "the Secret app/users was not found", "NONE": "spec.extra: module m: not supported"} {
+	for marker, cause := range map[string]string{"USER": "the Secret app/users was not found", "NONE": "spec.extra: translator m: not supported"} {
 		t.Run(cause, func(t *testing.T) {
 			c := newModulePlane(t, t.TempDir(), securityGuest())
 			c.serve(manifests{"all": officeSite(8080, 9000) + officePolicy(marker, adminTarget)}.load(t))

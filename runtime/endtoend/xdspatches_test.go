@@ -228,7 +228,7 @@ func TestHoldWideningHoldsChangedSettingsUnlessHarmless(t *testing.T) {
 	}
 
 	s.write("modules/window.wasm", string(windowPatch.module("1.1.0")))
-	testenv.Eventually(t, "the harmless version", statusHas("module window 1.1.0"))
+	testenv.Eventually(t, "the harmless version", statusHas("translator window 1.1.0"))
 	configure(2)
 	testenv.Eventually(t, "the held settings", statusHas("shadow.holdWidening is set, and access may widen"))
 }

@@ -29,7 +29,7 @@ func (l *lowering) reportCauses() {
 			if f.Unresolved {
 				severity = snapshot.Warning // The missing object may be part of the same apply.
 			}
-			p := problem{o.Ref, f.Cause.Path, "module " + f.Module + ": " + f.Cause.Message}
+			p := problem{o.Ref, f.Cause.Path, "translator " + f.Module + ": " + f.Cause.Message}
 			if !isReported[p] {
 				isReported[p] = true
 				l.out.Diagnostics = append(l.out.Diagnostics, o.About(severity, codeCause, p.path, p.message, f.Help))

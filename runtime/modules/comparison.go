@@ -8,10 +8,10 @@ import (
 	"github.com/chancery-gateway/chancery/wasm"
 )
 
-var codeStopped = snapshot.Notice.Code("CH-EXTEND-033", "An upgrade of a Wasm module stops routes",
-	"The live version or configuration of the Wasm module removes or closes routes that the previous one served. "+
+var codeStopped = snapshot.Notice.Code("CH-EXTEND-033", "An upgrade of a translator stops routes",
+	"The live version or configuration of the translator removes or closes routes that the previous one served. "+
 		"With --max-withdrawn-percent, Chancery holds a version that stops more than that share of all routes.",
-	"If that is not intended, roll the Wasm module back. The warning ends with its next change, or with a restart.")
+	"If that is not intended, roll the translator back. The warning ends with its next change, or with a restart.")
 
 // Comparison is the effect of replacing the live version of a Wasm module.
 type Comparison struct {

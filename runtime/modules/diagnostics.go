@@ -48,7 +48,7 @@ func blockedEffect(p abi.Phase, action snapshot.Fallback) string {
 func (r *run) diagnostics(o *wasm.Outcome, unit, blocked string, sources func() []snapshot.Ref) []snapshot.Diagnostic {
 	var out []snapshot.Diagnostic
 	for _, f := range o.Findings {
-		d := snapshot.Diagnostic{Severity: wasmroutes.Severities[f.Severity], Code: wasmroutes.CodeOf(f, codeReported), Path: f.Path, Message: "module " + f.Module + ": " + f.Message, Help: f.Help}
+		d := snapshot.Diagnostic{Severity: wasmroutes.Severities[f.Severity], Code: wasmroutes.CodeOf(f, codeReported), Path: f.Path, Message: "translator " + f.Module + ": " + f.Message, Help: f.Help}
 		if f.Item != nil {
 			d.Object = refOf(*f.Item)
 		}
@@ -66,10 +66,10 @@ func (r *run) diagnostics(o *wasm.Outcome, unit, blocked string, sources func() 
 	for _, f := range o.Failures {
 		r.failed = true
 		effect := map[wasm.FailurePolicy]string{
-			wasm.OnFailureKeep: "its last good output is kept", wasm.OnFailureSkip: "the module is skipped",
+			wasm.OnFailureKeep: "its last good output is kept", wasm.OnFailureSkip: "the translator is skipped",
 			wasm.OnFailureBlock: blocked,
 		}[f.Action]
-		d := snapshot.Diagnostic{Severity: snapshot.Error, Code: codeFailed, Message: fmt.Sprintf("module %s (%s) failed on %s, %s: %s", f.Module, f.Digest.Short(), unit, effect, fault.Text(f.Err))}
+		d := snapshot.Diagnostic{Severity: snapshot.Error, Code: codeFailed, Message: fmt.Sprintf("translator %s (%s) failed on %s, %s: %s", f.Module, f.Digest.Short(), unit, effect, fault.Text(f.Err))}
 		if f.Action == wasm.OnFailureSkip {
 			d.Severity = snapshot.Warning
 		}
@@ -78,7 +78,7 @@ func (r *run) diagnostics(o *wasm.Outcome, unit, blocked string, sources func() 
 		}
 		// No single object causes this failure, so the affected objects get a warning and need no fallback.
 		out = append(out, d)
-		d.Severity, d.Message, d.Help = snapshot.Warning, fmt.Sprintf("module %s failed on %s, %s", f.Module, unit, effect), ""
+		d.Severity, d.Message, d.Help = snapshot.Warning, fmt.Sprintf("translator %s failed on %s, %s", f.Module, unit, effect), ""
 		refs := sources()
 		for _, d.Object = range refs[:min(len(refs), 20)] {
 			if r.firstReport(failureKey{f.Module, d.Object, false}) {
@@ -92,9 +92,9 @@ func (r *run) diagnostics(o *wasm.Outcome, unit, blocked string, sources func() 
 			continue
 		}
 		d := snapshot.Diagnostic{Severity: snapshot.Error, Code: codeFailed, Object: e.Object,
-			Message: fmt.Sprintf("module %s (%s) failed on this object: %s", e.Module, e.Digest.Short(), fault.Text(e.Err))}
+			Message: fmt.Sprintf("translator %s (%s) failed on this object: %s", e.Module, e.Digest.Short(), fault.Text(e.Err))}
 		if e.Action == wasm.OnFailureSkip {
-			d.Severity, d.Message = snapshot.Warning, d.Message+"; the object is compiled without the module"
+			d.Severity, d.Message = snapshot.Warning, d.Message+"; the object is compiled without the translator"
 		}
 		if c := fault.CodeOf(e.Err); c != nil {
 			d.Help = c.Cure

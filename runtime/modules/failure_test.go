@@ -49,7 +49,7 @@ func TestFailurePolicies(t *testing.T) {
 		}{
 			{"", true, snapshot.Error, "its last good output is kept", func(n wasm.Counts) int64 { return n.Kept }},
 			{wasm.OnFailureKeep, true, snapshot.Error, "its last good output is kept", func(n wasm.Counts) int64 { return n.Kept }},
-			{wasm.OnFailureSkip, false, snapshot.Warning, "the module is skipped", func(n wasm.Counts) int64 { return n.Skipped }},
+			{wasm.OnFailureSkip, false, snapshot.Warning, "the translator is skipped", func(n wasm.Counts) int64 { return n.Skipped }},
 			{wasm.OnFailureBlock, true, snapshot.Error, "the previous configuration is kept", func(n wasm.Counts) int64 { return n.Blocked }},
 		} {
 			t.Run(string(phase.phase)+" "+c.policy.String(), func(t *testing.T) {

@@ -44,7 +44,7 @@ func (r *run) rejectUnguarded(p *ir.Program) (_ *ir.Program, found []snapshot.Di
 	if !hasPrevious {
 		effect, closed = "routes in its namespaces fail closed (503)", [][]ir.Origin{nil} // One diagnostic covers them all.
 	}
-	message := fmt.Sprintf("required Wasm module %s has no usable version or cannot list its kinds; %s", strings.Join(slices.Sorted(maps.Keys(missing)), ", "), effect)
+	message := fmt.Sprintf("required translator %s has no usable version or cannot list its kinds; %s", strings.Join(slices.Sorted(maps.Keys(missing)), ", "), effect)
 	for _, origins := range closed {
 		found = append(found, snapshot.Diagnostic{Severity: snapshot.Error, Code: codeMissing, Object: cmp.Or(origins...), Missing: snapshot.MissingModule, Message: message})
 	}

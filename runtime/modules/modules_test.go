@@ -187,7 +187,7 @@ func TestInvalidResult(t *testing.T) {
 	bad := strings.Replace(base, `to: "https://www.example.com/new"`, `to: "https://www.example.com/new", code: 999`, 1)
 	r := c.Compile(snapshotOf(t, bad))
 	i := slices.IndexFunc(r.Diagnostics, func(d snapshot.Diagnostic) bool { return d.Code == codeFailed })
-	if i < 0 || !strings.Contains(r.Diagnostics[i].Message, "module lower") || r.Diagnostics[i].Object.Kind != "RedirectList" {
+	if i < 0 || !strings.Contains(r.Diagnostics[i].Message, "translator lower") || r.Diagnostics[i].Object.Kind != "RedirectList" {
 		t.Fatalf("the diagnostic is missing: %v", r.Diagnostics)
 	}
 	fresh := newCompiler(start(t, spec(t, "lower", ""))).Compile(snapshotOf(t, bad))

@@ -28,7 +28,7 @@ func (m *Modules) fullName(name string) (string, error) {
 	case 1:
 		return matches[0], nil
 	}
-	return "", fmt.Errorf("several Wasm modules are named %q; use %s", name, strings.Join(matches, " or "))
+	return "", fmt.Errorf("several translators are named %q; use %s", name, strings.Join(matches, " or "))
 }
 
 // localCopy returns the file of the directory that replaces the source of a Translator, or nil. A server always uses the source.

@@ -129,7 +129,7 @@ func (r *run) recordServiceOutages(units []wasm.Unit, outcomes []wasm.Outcome) {
 			continue
 		}
 		if err := failureOnAllServices(h.Name, units, outcomes); err != nil {
-			r.recordOutage(h.Name, "the module fails on the cluster of every Service: "+fault.Text(err))
+			r.recordOutage(h.Name, "the translator fails on the cluster of every Service: "+fault.Text(err))
 		}
 	}
 }

@@ -76,7 +76,7 @@ func (r *run) Closed(x *ir.Resource, parts map[string]string, text string) (foun
 
 // rejection reports a rejected resource on each of the objects.
 func (r *run) rejection(x *ir.Resource, objects []snapshot.Ref, reason, effect string) (found []snapshot.Diagnostic) {
-	message := fmt.Sprintf("the change that a Wasm module (%s) makes to %s %s is rejected, so %s: %s",
+	message := fmt.Sprintf("the change that a translator (%s) makes to %s %s is rejected, so %s: %s",
 		strings.Join(r.writers(x), ", "), resourceKind(x.Type), x.Name, effect, reason)
 	if len(objects) == 0 {
 		objects = []snapshot.Ref{{}}

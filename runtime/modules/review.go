@@ -127,7 +127,7 @@ func (m *Modules) errorsWith(ctx context.Context, set *wasm.Set) (map[errorKey]s
 	extender.fixed, extender.outages = set, map[string]string{}
 	found, err := m.dryRun(ctx, extender)
 	if err != nil {
-		return nil, nil, fault.Retry(fault.Host, "cannot validate the module's output: %w", err)
+		return nil, nil, fault.Retry(fault.Host, "cannot validate the translator's output: %w", err)
 	}
 	errs := map[errorKey]snapshot.Diagnostic{}
 	for _, d := range found {
@@ -166,7 +166,7 @@ func (r *run) isPlatformListener(l *ir.Listener) bool {
 // platform's Gateway or Listener itself defines. A new process would otherwise replace the pods that serve it.
 func (r *run) recordListenerOutage(l *ir.Listener, o *wasm.Outcome) {
 	record := func(f wasm.Failure) {
-		r.recordOutage(f.Module, fmt.Sprintf("the module fails on listener %s: %s", l.Name, fault.Text(f.Err)))
+		r.recordOutage(f.Module, fmt.Sprintf("the translator fails on listener %s: %s", l.Name, fault.Text(f.Err)))
 	}
 	if o.Blocked && r.isPlatformListener(l) {
 		record(o.Failures[len(o.Failures)-1])
@@ -209,7 +209,7 @@ func (r *run) recordOutages(units []wasm.Unit, outcomes []wasm.Outcome) {
 	}
 	for kind, f := range blocked {
 		if !passed[kind] {
-			r.recordOutage(f.Module, "the module fails on every input: "+fault.Text(f.Err))
+			r.recordOutage(f.Module, "the translator fails on every input: "+fault.Text(f.Err))
 		}
 	}
 }

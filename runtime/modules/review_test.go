@@ -35,7 +35,7 @@ func TestFailureOnAPlatformListenerBlocksTheStart(t *testing.T) {
 					t.Errorf("ready is %v: %v", ready, p.Findings())
 				}
 				if !c.ready {
-					contains(t, "the diagnostics", fmt.Sprint(p.Findings()), "the module fails on listener gw/second")
+					contains(t, "the diagnostics", fmt.Sprint(p.Findings()), "the translator fails on listener gw/second")
 				}
 			})
 		}

@@ -18,7 +18,7 @@ func (b *rowBatch) confinedToRoutes(members []int, result []abi.Item) error {
 	}
 	input, output := b.input.tables[0], d.tables[0]
 	if !sameFields(input.fields, output.fields) {
-		return errors.New("the module changes a field of the whole virtual host")
+		return errors.New("the translator changes a field of the whole virtual host")
 	}
 	inputRoutes := make([]ir.Route, len(members))
 	for i, member := range members {
@@ -32,7 +32,7 @@ func (b *rowBatch) confinedToRoutes(members []int, result []abi.Item) error {
 			return err
 		}
 		if !slices.ContainsFunc(inputRoutes, func(r ir.Route) bool { return r.Match.Covers(&route.Match) }) {
-			return fmt.Errorf("the module's route %q matches more requests than the routes that it was given", route.Name)
+			return fmt.Errorf("the translator's route %q matches more requests than the routes that it was given", route.Name)
 		}
 	}
 	return nil

@@ -313,21 +313,21 @@ func (m *Modules) Findings() []snapshot.Diagnostic {
 	}
 	for _, errs := range []map[string]error{m.specs.ignored, m.specs.invalid} {
 		for _, name := range slices.Sorted(maps.Keys(errs)) {
-			add(name, CodeSpec, "module "+name+": "+fault.Text(errs[name]), errs[name])
+			add(name, CodeSpec, "translator "+name+": "+fault.Text(errs[name]), errs[name])
 		}
 	}
 	for _, s := range status {
 		for _, w := range s.Warnings {
-			add(s.Name, codeReported, "module "+s.Name+": "+w.Message, nil)
+			add(s.Name, codeReported, "translator "+s.Name+": "+w.Message, nil)
 			out[len(out)-1].Severity, out[len(out)-1].Help = snapshot.Warning, w.Help
 		}
 		if stopped := m.describeStopped(&s); stopped != "" {
-			add(s.Name, codeStopped, "module "+s.Name+": "+stopped, nil)
+			add(s.Name, codeStopped, "translator "+s.Name+": "+stopped, nil)
 			out[len(out)-1].Severity = snapshot.Warning
 			out[len(out)-1].Path = "" // It then comes first in the Translator's Event, whose length is limited.
 		}
 		for _, line := range m.liveComparison(&s).Widenings {
-			add(s.Name, codeWidened, fmt.Sprintf("module %s: version %s (%s): access %s", s.Name, s.Live.Version, s.Live.Digest.Short(), line), nil)
+			add(s.Name, codeWidened, fmt.Sprintf("translator %s: version %s (%s): access %s", s.Name, s.Live.Version, s.Live.Digest.Short(), line), nil)
 			out[len(out)-1].Severity = snapshot.Warning
 			out[len(out)-1].Help = rollbackAdvice(s.Name)
 		}
@@ -348,11 +348,11 @@ func (m *Modules) Findings() []snapshot.Diagnostic {
 		}
 		// The live version is the one that the spec asks for, so an outage of its source only delays updates.
 		if s.Live != nil && !s.Outdated && fault.Is(c.Err, fault.Fetch) {
-			add(s.Name, codeCandidate, fmt.Sprintf("module %s: cannot check for a new version: %s; %s", s.Name, fault.Text(c.Err), effect), c.Err)
+			add(s.Name, codeCandidate, fmt.Sprintf("translator %s: cannot check for a new version: %s; %s", s.Name, fault.Text(c.Err), effect), c.Err)
 			out[len(out)-1].Severity = snapshot.Warning
 			continue
 		}
-		add(s.Name, codeCandidate, fmt.Sprintf("module %s: %s is rejected: %s; %s", s.Name, candidate, fault.Text(c.Err), effect), c.Err)
+		add(s.Name, codeCandidate, fmt.Sprintf("translator %s: %s is rejected: %s; %s", s.Name, candidate, fault.Text(c.Err), effect), c.Err)
 	}
 	return snapshot.SortDiagnostics(out)
 }

@@ -2,7 +2,7 @@ package settings
 
 func init() {
 	percent := number("max-withdrawn-percent", "off",
-		"Hold an unconfirmed change of policies or Wasm modules that would stop more than this `percent` of the served routes. 0 allows no route to stop.",
+		"Hold an unconfirmed change of policies or translators that would stop more than this `percent` of the served routes. 0 allows no route to stop.",
 		0, 100, func(s *Settings) *int {
 			s.MaxWithdrawnPercent = new(int)
 			return s.MaxWithdrawnPercent

@@ -51,7 +51,7 @@ func compose(o *unstructured.Unstructured, r snapshot.Ref, want Outcome, now tim
 		isProgrammed = newCondition(old, programmed, false, reason, message, generation, now)
 	}
 	if r.GroupKind() == kindTranslator && want.Fault == "" && (want.LiveDigest == "" || want.outdated) {
-		isProgrammed = newCondition(old, programmed, false, reasonPending, "the Wasm module of this spec is not live yet", generation, now)
+		isProgrammed = newCondition(old, programmed, false, reasonPending, "the translator of this spec is not live yet", generation, now)
 	}
 	kept = append(kept, newCondition(old, accepted, want.Fault == "" || want.Refused, acceptedReason(want), acceptedMessage(want), generation, now), isProgrammed)
 	if r.IsRoute() { // Flux and other users of kstatus wait while Ready is false.

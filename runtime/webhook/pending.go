@@ -10,7 +10,7 @@ import (
 var awaited = map[snapshot.Missing]string{
 	snapshot.MissingGuard:   "a RoutePolicy, AuthService or Host supplies the guard",
 	snapshot.MissingSetting: "a RoutePolicy or another object supplies the setting",
-	snapshot.MissingModule:  "the Wasm module is live",
+	snapshot.MissingModule:  "the translator is live",
 }
 
 // deferErrors turns the errors that the arrival of another object can fix into warnings, because objects arrive in any order.

@@ -35,7 +35,7 @@ func describeLostControl(before, after *translators.Result, about snapshot.Ref, 
 	case about.GroupKind() == policy.KindTenant && grants != nil && grants.Mode == tenancy.Enforce:
 		lines = append(lines, "widens: the tenant's namespaces are no longer limited to its hosts, ports and backends; delete their objects first")
 	case about.Kind == "Translator": // A review runs the Wasm modules that the gateway has loaded.
-		lines = append(lines, "may widen: the guards that the Wasm module generates or adds are removed with it")
+		lines = append(lines, "may widen: the guards that the translator generates or adds are removed with it")
 	}
 	if about.Group == policy.Group && about.GroupKind() != v1alpha1.KindRoutePolicy && addedRoutes > 0 && servesMore(before, after) {
 		lines = append(lines, "widens: "+report.Count(addedRoutes, "rejected route")+" would be served")
@@ -47,7 +47,7 @@ func describeChangedTranslator(o *snapshot.Object) string {
 	if _, isRego, _ := modules.RegoSpec(o); isRego { // An invalid spec has been rejected before.
 		return "may widen: a review cannot run the changed rules; compare their guards with `chancery diff --access`"
 	}
-	return "may widen: a review cannot run the changed Wasm module; compare its guards with `chancery module run --translator`"
+	return "may widen: a review cannot run the changed translator; compare its guards with `chancery module run --translator`"
 }
 
 // servesMore reports whether an object gains a route that does not reject. Closing requests adds routes too.

@@ -97,7 +97,7 @@ const neverSet = "the route removes it as an identity header, and none of its gu
 func (o headerOrder) unseenByLimit(name string) string {
 	switch {
 	case o.isCredential(name) && o.set.HidesBeforeLimits:
-		return "Envoy removes credentials earlier on a route with a Wasm module's filter"
+		return "Envoy removes credentials earlier on a route with a translator's filter"
 	case o.isSetByGuard(name):
 		return ""
 	case o.remover(name) != nil:

@@ -45,7 +45,7 @@ func TestRouteThatReadsAnUnseenHeaderIsReported(t *testing.T) {
 		"limit with another required header": {limit, addUser + "," + match(`"name": "x-other"`), info(byLimit + setLater)},
 		"limit by an API key":                {apiKey + "," + limit, "", ""},
 		"limit by a hidden API key": {apiKey + "," + wasmFilter + "," + limit, "",
-			warning(byLimit + "Envoy removes credentials earlier on a route with a Wasm module's filter")},
+			warning(byLimit + "Envoy removes credentials earlier on a route with a translator's filter")},
 
 		"hash of the identity":              {setsUser, hash, ""},
 		"hash on a route without the guard": {removesUser, hash, info(byHash + neverSet)},

@@ -10,7 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-var codeAPIKeys = snapshot.Notice.Code("CH-ATTACH-016", "A Wasm module's guard has an invalid API key",
+var codeAPIKeys = snapshot.Notice.Code("CH-ATTACH-016", "A translator's guard has an invalid API key",
 	"A line of the Secret that the guard reads is invalid or looks miscopied. The other keys work.", "Correct the line that the message names.")
 
 // readCredentials reads a Secret of the feature as a RoutePolicy does, and completes ref. It adds warnings to the fragments.

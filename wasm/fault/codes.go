@@ -74,7 +74,7 @@ var (
 	MemorySize = code("029", "Wasm module needs more memory than granted",
 		"The Wasm module's memory starts larger than the limit.",
 		"Raise the limit of pages in the grant, or make the Wasm module's memory smaller.")
-	Grant = code("030", "Wasm module exceeds its grant",
+	Grant = code("030", "Translator exceeds its grant",
 		"The manifest names phases, kinds or fields that the operator's grant does not include.",
 		"Extend the grant, or reduce the permissions in the manifest.")
 	Settings = code("031", "Settings are invalid",
@@ -93,12 +93,12 @@ var (
 	Trap = code("040", "Wasm module trapped",
 		"The Wasm module hit a trap such as unreachable code, an invalid memory access or a division by zero. In Go, this is a panic.",
 		"See the Wasm module's output in the status, and correct the module.")
-	Fuel = code("041", "Wasm module used up its fuel",
-		"A call did more work than the Wasm module's budget allows.",
-		"Correct the Wasm module if it loops, else raise limits.fuel.")
-	Deadline = code("042", "Wasm module ran out of time",
+	Fuel = code("041", "Translator used up its fuel",
+		"A call did more work than the translator's budget allows.",
+		"Correct the translator if it loops, else raise limits.fuel.")
+	Deadline = code("042", "Translator ran out of time",
 		"A call exceeded its time limit.",
-		"Correct the Wasm module if it loops, else raise limits.milliseconds.")
+		"Correct the translator if it loops, else raise limits.milliseconds.")
 	Stack = code("043", "Wasm module nests calls too deeply",
 		"The Wasm module's calls need more stack than guests may use.",
 		"Correct the recursion.")
@@ -115,19 +115,19 @@ var (
 		"The Wasm module returned a pointer and length that do not lie in its memory.",
 		"Return the address in the upper and the length in the lower 32 bits.")
 	OutputSize = code("048", "Output too large",
-		"The Wasm module returned more bytes than its limit.",
+		"The translator returned more bytes than its limit.",
 		"Return operations, not whole documents; or raise limits.outputBytes.")
 	Output = code("049", "Output is invalid",
-		"The Wasm module's response does not match the documented schema.",
+		"The translator's response does not match the documented schema.",
 		"See wasm/abi/README.md for the response.")
 	Guest = code("050", "Wasm module reported an error",
 		"The Wasm module returned an error.",
 		"Fix the input or the Wasm module according to the message.")
 	Host = code("051", "Host function failed",
-		"An internal error occurred in Chancery while a Wasm module was running.",
+		"An internal error occurred in Chancery while a translator was running.",
 		"Report it with the message.")
 	InputSize = code("052", "Input too large",
-		"The unit is larger than the Wasm module's limit of input.",
+		"The unit is larger than the translator's limit of input.",
 		"Raise limits.inputBytes.")
 	Alloc = code("053", "Wasm module cannot allocate its input",
 		"The Wasm module's alloc returned no usable address.",
@@ -138,16 +138,16 @@ var (
 var (
 	Operation = code("060", "Operation cannot be applied",
 		"The target is missing (or, for add, already exists), the patch does not apply, or the operation is incomplete.",
-		"Correct the Wasm module.")
+		"Correct the translator.")
 	Scope = code("061", "Operation outside of the write scope",
 		"The Wasm module wrote a kind, name, namespace or field that manifest and grant together do not allow.",
 		"Extend manifest and grant, or correct the Wasm module.")
-	Conflict = code("062", "Two Wasm modules write the same field",
-		"Two modules of equal priority wrote the same field of the same node.",
+	Conflict = code("062", "Two translators write the same field",
+		"Two translators of equal priority wrote the same field of the same node.",
 		"Give one of them the greater priority; it then wins.")
 	Result = code("063", "Result is invalid",
-		"The result of the Wasm module's operations failed validation.",
-		"Correct the Wasm module; the message names the field.")
+		"The result of the translator's operations failed validation.",
+		"Correct the translator; the message names the field.")
 )
 
 // The life of a module.
@@ -163,20 +163,20 @@ var (
 			"phase lower, all objects of one kind count as one input.",
 		"Raise shadow.maxChanged if the change is intended, or force the promotion.")
 	Regression = code("073", "Rolled back after a regression",
-		"An operator ran \"chancery module rollback\". Or, within ten minutes after its promotion, the Wasm module failed three times on "+
+		"An operator ran \"chancery module rollback\". Or, within ten minutes after its promotion, the translator failed three times on "+
 			"the whole input of a call, or used ten times the time or fuel of its predecessor.",
 		"Deploy the previous version or a new one, or run \"chancery module reset NAME\" to try this version again.")
-	Open = code("074", "Wasm module suspended after failures",
-		"The Wasm module failed on whole units five times within a minute. "+
+	Open = code("074", "Translator suspended after failures",
+		"The translator failed on whole units five times within a minute. "+
 			"Calls for the namespaces of those units are suspended for ten seconds, and the pause doubles until a call succeeds.",
-		"Correct the Wasm module, or reset it.")
+		"Correct the translator, or reset it.")
 	NoPrevious = code("075", "Nothing to roll back to",
-		"No earlier version of the Wasm module is kept.",
+		"No earlier version of the translator is kept.",
 		"Deploy the intended version again.")
 	Cache = code("076", "Cache of compiled code cannot be used",
 		"The directory holds executable code, so it must be writable and private to Chancery's user (mode 0700).",
 		"Set the directory's owner and mode 0700, or use another directory.")
-	Unknown = code("077", "Unknown Wasm module",
+	Unknown = code("077", "Unknown translator",
 		"No translator of this name is configured.",
-		"`chancery status` lists the Wasm modules.")
+		"`chancery status` lists the translators.")
 )

@@ -28,7 +28,7 @@ import (
 var codeNotShared = snapshot.Notice.Code("CH-RUN-010", "Last known good versions are not shared between replicas",
 	"The Secrets that hold them are inaccessible, damaged or full. A new pod drops or closes what older pods serve from a previous "+
 		"version. Without the shared JWT keys, it rejects tokens until it reaches their issuer. When the Secrets for objects or keys "+
-		"are full, the namespaces that use the most space lose entries first. When those for Wasm modules are full, the largest are "+
+		"are full, the namespaces that use the most space lose entries first. When those for translators are full, the largest are "+
 		"left out, and a new pod needs their sources.",
 	"Apply the Role from the current chart or install manifest, and fix the rejected objects. The leader replaces damaged content.")
 

@@ -77,7 +77,7 @@ func (t *translation) apply(in *input, text []byte) error {
 	}
 	t.fragments.Routes, t.fragments.Defaults = routes, out.Defaults
 	if out.BehindProxy != "" {
-		t.proxySetting = fmt.Sprintf("the setting %.100q of Wasm module %s", out.BehindProxy, in.module.Name)
+		t.proxySetting = fmt.Sprintf("the setting %.100q of translator %s", out.BehindProxy, in.module.Name)
 	}
 	for _, h := range out.Hosts {
 		t.certificates[h.Name] = h.ClientCertificate

@@ -10,7 +10,7 @@ import (
 )
 
 var codeGuardedPassthrough = snapshot.Closed.Code("CH-EXTEND-019", "TLS passthrough would bypass a guard",
-	"A RoutePolicy or a Wasm module guards or closes a route of the Ingress. HTTP guards cannot apply to encrypted connections, so TLS is not passed through.",
+	"A RoutePolicy or a translator guards or closes a route of the Ingress. HTTP guards cannot apply to encrypted connections, so TLS is not passed through.",
 	"Remove the guard and enforce it in the backend, or let Chancery terminate TLS.")
 
 var codeUnguardedPassthrough = snapshot.Notice.Code("CH-EXTEND-018", "TLS passthrough bypasses a gateway-wide guard",

@@ -22,14 +22,14 @@ import (
 
 // The diagnostic codes of the phase.
 var (
-	CodeReported = snapshot.Closed.Code("CH-EXTEND-010", "A Wasm module reports a problem with a route or an attached object",
-		"The message comes from the module that it names. After an error, the affected routes fail closed.",
+	CodeReported = snapshot.Closed.Code("CH-EXTEND-010", "A translator reports a problem with a route or an attached object",
+		"The message comes from the translator that it names. After an error, the affected routes fail closed.",
 		"Fix the field or annotation that the diagnostic names.")
-	CodeFailed = snapshot.Closed.Code("CH-EXTEND-011", "A Wasm module failed on a route object",
-		"The module trapped, exceeded a limit or returned invalid routes. The routes that it was given fail closed.",
-		"Fix the module or roll it back.")
-	CodeUnresolved = snapshot.Unresolved.Code("CH-EXTEND-012", "An object that a Wasm module needs for a route is unusable",
-		"A custom object, an ExtensionRef or the module's output names an object that is missing, invalid, denied or not granted. The affected routes fail closed.",
+	CodeFailed = snapshot.Closed.Code("CH-EXTEND-011", "A translator failed on a route object",
+		"The translator failed, exceeded a limit or returned invalid routes. The routes that it was given fail closed.",
+		"Fix the translator or roll it back.")
+	CodeUnresolved = snapshot.Unresolved.Code("CH-EXTEND-012", "An object that a translator needs for a route is unusable",
+		"A custom object, an ExtensionRef or the translator's output names an object that is missing, invalid, denied or not granted. The affected routes fail closed.",
 		"Create or fix the object, or correct the reference.")
 	codeTarget = snapshot.Notice.Code("CH-EXTEND-013", "A targetRef selects no route",
 		"The object has no effect on this target. A target must be a Mapping, Ingress, HTTPRoute or GRPCRoute in the same namespace.",

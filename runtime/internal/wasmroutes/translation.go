@@ -63,7 +63,7 @@ func (s *Stage) translate(o *snapshot.Object, v *snapshot.View, outline *ingress
 		if err == nil {
 			continue
 		}
-		message := fmt.Sprintf("Wasm module %s failed: %s", x.Name, fault.Text(err))
+		message := fmt.Sprintf("translator %s failed: %s", x.Name, fault.Text(err))
 		if x.Required() {
 			t.failedModules = append(t.failedModules, x.Name)
 			t.fail(x.bindings, CodeFailed, "", message, "")
@@ -73,7 +73,7 @@ func (s *Stage) translate(o *snapshot.Object, v *snapshot.View, outline *ingress
 		without.retry = without.retry || t.retry
 		without.failedModules = append(without.failedModules, x.Name)
 		without.fragments.Diagnostics = append(without.fragments.Diagnostics,
-			o.About(snapshot.Warning, CodeFailed, "", message+"; the object is translated without the module", ""))
+			o.About(snapshot.Warning, CodeFailed, "", message+"; the object is translated without the translator", ""))
 		return without
 	}
 	t.finish()
@@ -219,7 +219,7 @@ func CodeOf(f wasm.Finding, reported *snapshot.Code) *snapshot.Code {
 
 // report records a module's diagnostic. An error closes the routes that use its object.
 func (t *translation) report(in *input, f wasm.Finding) {
-	about, message := t.source, "Wasm module "+f.Module+": "+f.Message
+	about, message := t.source, "translator "+f.Module+": "+f.Message
 	if i := slices.IndexFunc(in.objects, func(o *snapshot.Object) bool { return f.Item != nil && itemName(o.Ref) == *f.Item }); i >= 0 {
 		about = in.objects[i]
 	}

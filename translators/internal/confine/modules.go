@@ -94,7 +94,7 @@ func (p *programPass) confineModuleRoute(h *confinedHost, r *ir.Route, owner ten
 }
 
 func (p *programPass) moduleDiagnostic(origin ir.Origin, v *violation) snapshot.Diagnostic {
-	return p.inMode(snapshot.Diagnostic{Severity: snapshot.Error, Code: v.code, Object: origin, Message: "in the output of a Wasm module: " + v.message, Help: v.help})
+	return p.inMode(snapshot.Diagnostic{Severity: snapshot.Error, Code: v.code, Object: origin, Message: "in the output of a translator: " + v.message, Help: v.help})
 }
 
 // backendUse is a reference from a tenant's object to a cluster.

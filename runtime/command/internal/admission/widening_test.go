@@ -81,7 +81,7 @@ func TestWarningsAboutDeletions(t *testing.T) {
 		{tenant, "widens: 1 rejected route would be served", []string{redirect}},
 		{tenant, "no longer limited to its hosts", nil},
 		{httpRoutes.guard("admin"), "no longer guards the redirects or direct responses of HTTPRoute/shop/admin", []string{redirect}},
-		{translator, "the guards that the Wasm module generates", nil},
+		{translator, "the guards that the translator generates", nil},
 	} {
 		t.Run(fmt.Sprint(i), func(t *testing.T) { newCluster(t, append(x.others, x.deleted)...).expectDeletion(x.deleted, x.want) })
 	}

@@ -19,18 +19,18 @@ import (
 )
 
 var codeHeld = snapshot.Notice.Code("CH-RUN-030", "A change waits for confirmation",
-	"A revision of --policies or of a Wasm module, or an object in the admission webhook, would remove or close "+
-		"more routes than --max-withdrawn-percent allows. Or a version of a Wasm module with shadow.holdWidening "+
-		"would widen access, which needs no such limit. If the first version of a required Wasm module is held, there "+
-		"is no version to keep, so it counts as a Wasm module that cannot load. The confirming annotation works on a "+
+	"A revision of --policies or of a translator, or an object in the admission webhook, would remove or close "+
+		"more routes than --max-withdrawn-percent allows. Or a version of a translator with shadow.holdWidening "+
+		"would widen access, which needs no such limit. If the first version of a required translator is held, there "+
+		"is no version to keep, so it counts as a translator that cannot load. The confirming annotation works on a "+
 		"platform namespace, and on a chancery.dev or getambassador.io resource in one. Use a resource with "+
 		"--single-namespace, where Chancery does not read Namespaces. A Policy, Tenant or RoutePolicy that the "+
 		"webhook rejected can also carry the annotation for its own change.",
 	"Fix the routes or the change. If the change is deliberate, confirm it with the annotation that the message names.")
 
-var codeDeferred = snapshot.Notice.Code("CH-RUN-031", "A new Wasm module version waits for the start",
+var codeDeferred = snapshot.Notice.Code("CH-RUN-031", "A new translator version waits for the start",
 	"With --max-withdrawn-percent or shadow.holdWidening, a new process starts with the accepted version, and then compares the new one with it. "+
-		"A held first version waits until the other Wasm modules have loaded, and the kinds that they read are listed.",
+		"A held first version waits until the other translators have loaded, and the kinds that they read are listed.",
 	"No action is needed.")
 
 // Brake reviews changes. It is safe for concurrent use.

@@ -80,7 +80,7 @@ func (b *Brake) ReviewModule(ctx context.Context, c modules.Change) error {
 	// A first version cannot wait for the start, which waits for every required module. It waits only for the others' routes.
 	if wasHeld && c.Early {
 		b.deferred.Store(true)
-		return fault.Retry(codeDeferred, "it was held, and is checked again once the other Wasm modules have loaded and their kinds are listed")
+		return fault.Retry(codeDeferred, "it was held, and is checked again once the other translators have loaded and their kinds are listed")
 	}
 	m, err := b.measureModule(ctx, c, c.Snapshot, b.Envoy)
 	if err != nil {

@@ -53,7 +53,7 @@ or a log cannot be read.`,
 		RunE: func(c *cobra.Command, _ []string) error { return f.run(c.Context(), in) },
 	}
 	c.Flags().StringArrayVar(&f.logs, "log", nil, "Access log `file`, which can be compressed with gzip, or - for standard input. Can be repeated.")
-	c.Flags().StringVar(&f.base, "base", "", "The git `ref` of the manifests, policies and Wasm modules that served the logged requests.")
+	c.Flags().StringVar(&f.base, "base", "", "The git `ref` of the manifests, policies and translators that served the logged requests.")
 	c.Flags().StringVar(&f.format, "format", "text", "Output `format`: "+strings.Join(routetest.ReplayFormats, ", ")+".")
 	c.Flags().StringVar(&f.nginxFormatText, "nginx-log-format", "", "The `text` of log-format-upstream in the ConfigMap of ingress-nginx, if it is not the default.")
 	c.Flags().BoolVar(&f.coverage, "coverage", false, "List the route rules that no logged request reaches.")

@@ -24,7 +24,7 @@ func ModuleActionCommand(env *cli.Env, name, short string) *cobra.Command {
 		Example: "  chancery module " + name + " team-header",
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return cli.Usage("%s takes the name of one module; \"chancery status\" lists them", c.CommandPath())
+				return cli.Usage("%s takes the name of one translator; \"chancery status\" lists them", c.CommandPath())
 			}
 			return nil
 		},
@@ -46,7 +46,7 @@ func ModuleActionCommand(env *cli.Env, name, short string) *cobra.Command {
 func writeModules(out io.Writer, all []modules.Report) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	for _, r := range all {
-		fmt.Fprintf(w, "module %s", r.Name)
+		fmt.Fprintf(w, "translator %s", r.Name)
 		if r.Live != nil {
 			fmt.Fprintf(w, " %s, digest %s, phases %s, guard %s, live for %s", r.Live.Version, digestText(r.Live.Digest), strings.Join(r.Live.Phases, " "), r.Live.Guard, ago(r.Live.Since))
 		} else {

@@ -27,7 +27,7 @@ func StatusCommand(env *cli.Env) *cobra.Command {
 	var cluster bool
 	c := &cobra.Command{
 		Use:   "status",
-		Short: "Show the recent changes, proxies, policies and Wasm modules of a running Chancery",
+		Short: "Show the recent changes, proxies, policies and translators of a running Chancery",
 		Long: `Lists the recent changes of the local Chancery process (see --health-port), and its Envoy proxies with the versions of each
 resource type that they accepted or rejected. With --cluster, lists every replica and its configuration hash instead.`,
 		Example: `  chancery status
@@ -204,7 +204,7 @@ func heldRevisions(v *gateway.Overview) []heldRevision {
 	}
 	for _, m := range v.Modules {
 		if c := m.Candidate; c != nil {
-			add("modules", m.Name, c.Code, c.Confirmation, "the new version of Wasm module "+m.Name+" is held: "+strings.TrimPrefix(c.Reason, c.Code+": "))
+			add("modules", m.Name, c.Code, c.Confirmation, "the new version of translator "+m.Name+" is held: "+strings.TrimPrefix(c.Reason, c.Code+": "))
 		}
 	}
 	return held

@@ -24,7 +24,7 @@ func inspectCommand(env *cli.Env) *cobra.Command {
 	var format string
 	c := &cobra.Command{
 		Use:   "inspect MODULE",
-		Short: "Show a Wasm module's manifest and permissions without running it",
+		Short: "Show a translator's manifest and permissions without running it",
 		Long: `Prints name, version, digest, ABI, what the module reads and writes, its limits, imports and exports, and whether it can be metered.
 MODULE can also be a file with a Translator that has source.rego, which is then compiled.`,
 		Example: `  chancery module inspect module.wasm

@@ -27,9 +27,10 @@ import (
 func Command(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "module",
-		Short: "Create, inspect, run, test and sign Wasm modules",
-		Long: `A Wasm module translates custom kinds or changes the compiled configuration, within the scope that it was granted.
-Put it in the --modules directory, or refer to it from a Translator object. Chancery loads it without a restart.`,
+		Short: "Inspect, run and test translators; create and sign Wasm modules",
+		Long: `A translator is a Wasm module or Rego rules. It changes the compiled configuration, within the scope that it was granted.
+A Wasm module can also translate custom kinds. Put it in the --modules directory, or refer to it from a Translator object.
+Write Rego in the Translator's source.rego. Chancery loads both without a restart.`,
 		Example: `  chancery module new pages && cd pages && make
   chancery module inspect module.wasm
   chancery module run module.wasm --from manifests/
@@ -40,8 +41,8 @@ Put it in the --modules directory, or refer to it from a Translator object. Chan
 	c.AddCommand(newCommand(env), updateSDKCommand(env), inspectCommand(env), verifyCommand(env), runCommand(session.New(env)), testCommand(session.New(env)),
 		benchCommand(session.New(env)), signCommand(env), packCommand(env), pushCommand(env), crdCommand(env))
 	for _, action := range []struct{ name, short string }{
-		{"rollback", "Activate the previous version of a Wasm module in a running Chancery"},
-		{"reset", "Resume a suspended Wasm module and retry rejected versions in a running Chancery"},
+		{"rollback", "Activate the previous version of a translator in a running Chancery"},
+		{"reset", "Resume a suspended translator and retry rejected versions in a running Chancery"},
 		{"reload", "Reload a Wasm module from its source in a running Chancery"},
 	} {
 		c.AddCommand(control.ModuleActionCommand(env, action.name, action.short))

@@ -38,14 +38,14 @@ func withModule(ctx context.Context, sess *session.Session, paths []string, spec
 	defer m.Close()
 	m.Take(others)
 	if err := sess.AwaitModules(ctx, m); err != nil {
-		return nil, nil, state, cli.Failure("cannot load the Wasm module: %w", err)
+		return nil, nil, state, cli.Failure("cannot load the translator: %w", err)
 	}
 	if s, err := m.Host().Find(spec.Name); err != nil {
 		return nil, nil, state, cli.Failure("%w", err)
 	} else if s.SpecErr != nil {
 		return nil, nil, state, moduleError(s.SpecErr)
 	} else if s.Live == nil {
-		return nil, nil, state, moduleError(fmt.Errorf("the Wasm module is rejected: %w", s.Candidate.Err))
+		return nil, nil, state, moduleError(fmt.Errorf("the translator is rejected: %w", s.Candidate.Err))
 	}
 	config := sess.Config()
 	config.Extender = m
@@ -63,8 +63,8 @@ func runCommand(sess *session.Session) *cobra.Command {
 	var flags specFlags
 	c := &cobra.Command{
 		Use:   "run MODULE --from PATH",
-		Short: "Run a Wasm module on manifests and show its changes",
-		Long: `Compiles the manifests with and without the Wasm module. Prints each field that it wrote, with the reason and the old and new value. It also prints
+		Short: "Run a translator on manifests and show its changes",
+		Long: `Compiles the manifests with and without the translator. Prints each field that it wrote, with the reason and the old and new value. It also prints
 the objects that it generated, its diagnostics, its resource usage, and the differences as "chancery diff" does.
 It is granted everything that its manifest requests, unless --translator is set.
 Text that the Wasm module prints goes to standard error.
@@ -157,7 +157,7 @@ func differenceOf(plain, extended *translators.Result, spec wasm.Spec) *compare.
 	// The prediction of drains reads the IR, which lacks the writes of phase xds.
 	for _, w := range writes {
 		changesListener := w.Kind == "xds/envoy.config.listener.v3.Listener" && w.Op != string(abi.Add)
-		drain := compare.Drain{Listener: w.Name, Reason: "the module changes the listener or its filter chains"}
+		drain := compare.Drain{Listener: w.Name, Reason: "the translator changes the listener or its filter chains"}
 		if changesListener && !slices.Contains(difference.Drains, drain) {
 			difference.Drains = append(difference.Drains, drain)
 		}
@@ -170,7 +170,7 @@ func whyNotCalled(info *wasm.Info) string {
 	if attach := info.Manifest.Attach; info.IsRego() && attach != nil && len(attach.Annotations) > 0 {
 		return "no route in grant.namespaces has an annotation that matches attach.annotations: " + strings.Join(attach.Annotations, ", ")
 	}
-	return "the input has none of the kinds that the module reads: " + strings.Join(info.Manifest.Reads, ", ")
+	return "the input has none of the kinds that the translator reads: " + strings.Join(info.Manifest.Reads, ", ")
 }
 
 // writeOperations prints a Wasm module's operations, with the fields grouped by item.

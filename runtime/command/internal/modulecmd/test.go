@@ -65,12 +65,12 @@ func testCommand(sess *session.Session) *cobra.Command {
 	var flags specFlags
 	c := &cobra.Command{
 		Use:   "test DIR",
-		Short: "Run a Wasm module's golden tests",
+		Short: "Run a translator's golden tests",
 		Long: `Each directory below DIR with an input.yaml or a request.json is a test case. It runs in two instances of the Wasm module, and
 both results must match want.json. --update rewrites want.json; review the changes before you commit them.
 --update fails for a case in which the Wasm module panics. Text that it prints or logs goes to standard error.
 
-  input.yaml     manifests, which are compiled with and without the Wasm module
+  input.yaml     manifests, which are compiled with and without the translator
   request.json   {"phase": "lower", "unit": "any name", "items": [{"kind", "namespace", "name", "value"}]}
   settings.json  optional settings for the Wasm module
   want.json      diagnostics, and the generated objects of a module with look-ups;

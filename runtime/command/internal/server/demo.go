@@ -100,7 +100,7 @@ Chancery and Envoy are up, serving %[1]s.
 
   http://shop.localhost:8080       clear text; one request in five goes to the canary
   https://account.localhost:8443   TLS with a self-signed certificate
-  http://%-25[2]s diagnostics page: routes, tenants, policies, Wasm modules
+  http://%-25[2]s diagnostics page: routes, tenants, policies, translators
 
 %[3]sEdits of those files take effect while the demo runs. Press Ctrl-C to stop.
 

@@ -68,7 +68,7 @@ func (srv *process) serve(ctx context.Context, paths []string, ready func(gatewa
 	o := gateway.Options{Source: source, StateDir: dir, Log: log, Ready: ready, Fallbacks: srv.fallbacks}
 	if cli.Interactive(srv.Err) {
 		starting := time.AfterFunc(cli.SlowStep, func() {
-			fmt.Fprintln(srv.Err, "starting: compiling the manifests and any Wasm modules, and waiting for Envoy ...")
+			fmt.Fprintln(srv.Err, "starting: compiling the manifests and any translators, and waiting for Envoy ...")
 		})
 		defer starting.Stop()
 		o.Ready = func(at gateway.Addresses) {

@@ -30,7 +30,7 @@ func (sess *Session) LoadModules(ctx context.Context, s *snapshot.Snapshot) (end
 	m.Take(s)
 	if err := sess.AwaitModules(ctx, m); err != nil {
 		end()
-		return nil, cli.Failure("cannot load Wasm modules: %w", err)
+		return nil, cli.Failure("cannot load translators: %w", err)
 	}
 	return end, nil
 }

@@ -1794,7 +1794,7 @@ spec:
             metadata:
               type: object
             spec:
-              description: Source, permissions and settings of the Wasm module.
+              description: Source, permissions and settings of the translator.
               properties:
                 attach:
                   description: The routes that source.rego receives in the phase attach.
@@ -1825,7 +1825,7 @@ spec:
                   description: Use a new instance for every call. The default is false.
                   type: boolean
                 grant:
-                  description: Permissions of the Wasm module. Anything that is not granted is denied. With source.rego, phases and reads default to those of the written kinds.
+                  description: Permissions of the translator. Anything that is not granted is denied. With source.rego, phases and reads default to those of the written kinds.
                   properties:
                     limits:
                       description: Upper bounds for the limits that the manifest requests. 0 selects the default.
@@ -1857,12 +1857,12 @@ spec:
                           type: integer
                       type: object
                     namespaces:
-                      description: Namespaces that the Wasm module applies to; * for all.
+                      description: Namespaces that the translator applies to; * for all.
                       items:
                         type: string
                       type: array
                     phases:
-                      description: Phases in which the Wasm module may run.
+                      description: Phases in which the translator may run.
                       items:
                         enum:
                           - lower
@@ -1882,7 +1882,7 @@ spec:
                         type: string
                       type: array
                     writes:
-                      description: Changes that the Wasm module may make.
+                      description: Changes that the translator may make.
                       items:
                         properties:
                           fields:
@@ -1925,7 +1925,7 @@ spec:
                     type: string
                   type: array
                 priority:
-                  description: Lower priorities run first. If two Wasm modules write the same field, the higher priority wins. The default is 0.
+                  description: Lower priorities run first. If two translators write the same field, the higher priority wins. The default is 0.
                   format: int64
                   type: integer
                 settings:
@@ -2005,7 +2005,7 @@ spec:
                   reason: FieldValueRequired
                   rule: '!has(self.source.http) || self.source.http == '''' || has(self.sha256) && self.sha256 != '''''
             status:
-              description: Conditions and the live version of the Wasm module.
+              description: Conditions and the live version of the translator.
               type: object
               x-kubernetes-preserve-unknown-fields: true
           required:

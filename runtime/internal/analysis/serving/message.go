@@ -139,7 +139,7 @@ func (t *Tracker) describe(reader snapshot.Ref, f failure) string {
 	case quotes != nil:
 		return text + ": " + strings.Join(quotes, "; ")
 	case f.by == (snapshot.Ref{}):
-		return text + ", because " + cmp.Or(f.note, "the route has no backend, or a guard or Wasm module that applies to it has failed")
+		return text + ", because " + cmp.Or(f.note, "the route has no backend, or a guard or translator that applies to it has failed")
 	}
 	return text
 }

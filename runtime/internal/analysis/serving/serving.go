@@ -181,7 +181,7 @@ type cause struct {
 	note string
 }
 
-const noteWasm = "a Wasm module has failed"
+const noteWasm = "a translator has failed"
 
 func (t *Tracker) usage(o *snapshot.Object) usage {
 	u := t.tables.usage(o)

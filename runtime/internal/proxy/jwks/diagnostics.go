@@ -16,7 +16,7 @@ var CodeNotFetched = snapshot.Notice.Code("CH-RUN-020", "Chancery cannot fetch a
 	"The remote key set of a JWT or OIDC guard is unreachable or invalid. Chancery keeps trying, and serves the last keys that it or "+
 		"another replica fetched. With such keys, this warning appears after two minutes. Without any, Envoy fetches them, and requests to "+
 		"the guarded routes get 401 if that fails too. With the severity info, Envoy fetches the keys because Chancery cannot reproduce a "+
-		"Wasm module's cluster for the key server. Either the cluster has settings for HTTP/2, ALPN, cipher suites, curves, a revocation list "+
+		"translator's cluster for the key server. Either the cluster has settings for HTTP/2, ALPN, cipher suites, curves, a revocation list "+
 		"or certificate files, or the phase xds has changed more than its limits, health checks, load balancing or statistics. "+
 		"The warning also covers an issuer's discovery document. Without an earlier document, the guard has the error CH-ATTACH-065. "+
 		"A fetch fails after a timeout, an untrusted certificate, a redirect or another status than 200, a response above 1 "+

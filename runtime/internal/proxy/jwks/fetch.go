@@ -59,7 +59,7 @@ func newRequest(p *ir.Program, s envoy.KeySource) (request, error) {
 	ownCAFile := r.ca.CAFile != "" && r.ca.CAFile != feature.SystemCA(nil).CAFile
 	switch {
 	case s.Rewritten:
-		return r, errors.New("a Wasm module has rewritten its cluster")
+		return r, errors.New("a translator has rewritten its cluster")
 	case s.Cluster.HTTP2, s.Cluster.ForwardAuth, len(t.Params.ALPN) > 0:
 		return r, errors.New("its cluster has protocol settings")
 	case len(t.Params.CipherSuites) > 0, len(t.Params.Curves) > 0, len(r.ca.CRL) > 0:
