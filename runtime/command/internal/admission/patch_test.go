@@ -135,6 +135,7 @@ func TestRandomMutationsEqualAPlainModel(t *testing.T) {
 	t.Parallel()
 	c := newMutatingCluster(t)
 	const record = "kubectl.kubernetes.io/last-applied-configuration"
+	const maxResults = 100 // of one evaluation, as the manual gives it for CH-POLICY-046
 	for seed := range uint64(testenv.Effort(60, 300, 5000)) {
 		m := &mutationModel{Rand: rand.New(rand.NewPCG(seed, 1))}
 		// The config of a Module resource can have any shape.
@@ -146,10 +147,17 @@ func TestRandomMutationsEqualAPlainModel(t *testing.T) {
 		var config any = jsonObject{"a": m.value(3), "b": m.value(3), "c": m.value(2)}
 		annotations := jsonObject{record: "{}"}
 		sent := module(config, annotations)
+		exceedsLimit := false
 		for round := range 1 + m.IntN(3) {
 			m.operations = []jsonObject{}
 			config = m.edit("/spec/config", config)
 			annotations[fmt.Sprint("round", round)] = string(encode(m.operations))
+			results := len(m.operations) + 1 // The policy also removes the annotation.
+			exceedsLimit = exceedsLimit || results > maxResults
+		}
+		if exceedsLimit {
+			c.expect(string(encode(sent)), "", false, "CH-POLICY-046")
+			continue
 		}
 		if got := specOf(c.compiled(encode(sent)))["config"]; !reflect.DeepEqual(got, config) {
 			t.Fatalf("seed %d: a compile turns\n%s into\n%s, want\n%s", seed, encode(sent), encode(got), encode(config))
