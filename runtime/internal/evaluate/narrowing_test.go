@@ -229,6 +229,22 @@ func asJSON(value any) json.RawMessage {
 	return text
 }
 
+// routeConfigsOf returns the route configurations with nil for each empty list of routes. The linker keeps an unchanged virtual host,
+// so one without routes can have either value, and reflect.DeepEqual would distinguish them.
+func routeConfigsOf(r *translators.Result) []*ir.RouteConfig {
+	return ir.Replace(r.Program.RouteConfigs, func(config *ir.RouteConfig) *ir.RouteConfig {
+		config = new(*config)
+		config.VirtualHosts = ir.Replace(config.VirtualHosts, func(v *ir.VirtualHost) *ir.VirtualHost {
+			if len(v.Routes) == 0 {
+				v = new(*v)
+				v.Routes = nil
+			}
+			return v
+		})
+		return config
+	})
+}
+
 func checkEdits(t *testing.T, c randomCluster, steps int, nextEdit func() string) {
 	config := Config{Settings: &settings.Settings{AmbassadorID: "default", Namespace: "default"}}
 	gateway, dryRun, warm := newTestReplica(t, nil), config.NewCompiler(), &comparers{}
@@ -248,7 +264,7 @@ func checkEdits(t *testing.T, c randomCluster, steps int, nextEdit func() string
 
 		incremental, fresh := dryRun.Compile(given), config.NewCompiler().Compile(given)
 		expectEqual("programs", asJSON(incremental.Program), asJSON(fresh.Program))
-		expectEqual("routes", incremental.Program.RouteConfigs, fresh.Program.RouteConfigs) // JSON omits their policies.
+		expectEqual("routes", routeConfigsOf(incremental), routeConfigsOf(fresh)) // JSON omits their policies.
 		expectEqual("resources", envoy.Version(incremental.Resources), envoy.Version(fresh.Resources))
 		expectEqual("diagnostics", fmt.Sprint(incremental.Diagnostics), fmt.Sprint(fresh.Diagnostics))
 
