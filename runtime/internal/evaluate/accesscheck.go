@@ -203,6 +203,9 @@ func (in *round) ruleOutFallback(x *rejection, w *access.Widening) {
 		return
 	}
 	switch earlier := in.earlierVersion(x); {
+	case earlier != nil && x.isDeniedWithoutEdit():
+		// It has no stricter version. If GET /admin skips a RoutePolicy because its route is broken, withdrawing the policy would
+		// only stop its other targets too.
 	case earlier != nil:
 		x.withdrawn[earlier.Hash] = true
 		x.tooOpen = x.closed.example

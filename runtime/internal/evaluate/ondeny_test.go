@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/envoy"
 )
 
 // everyRouteAPI has one route of each API in namespace shop, on Service web. The Gateway and a Tenant select the namespace by label.
@@ -117,5 +118,30 @@ func TestDenialsThatRemove(t *testing.T) {
 				t.Errorf("served\n%swant\n%s%v", got, want, r.diagnostics)
 			}
 		})
+	}
+}
+
+// A guard that onDeny: keepLastGood keeps unchanged is not the reason why a broken route's requests would skip it.
+func TestBrokenRouteDoesNotWithdrawAnUnchangedGuard(t *testing.T) {
+	t.Parallel()
+	guard := line("RoutePolicy", "default/office", "targetSelectors: [{matchLabels: {tier: private}}], ipAllow: [192.0.2.0/24]")
+	keep := policyLine("p", "admission", "match: {kinds: [RoutePolicy]}, onDeny: keepLastGood", `deny contains "no" if true`)
+	resources := func(policy string) string {
+		c := newSharedCluster(t, false)
+		c.put(line("Service", "default/web", onePort) + guard + teamRoute("Mapping", "default/public", "a.test", "/", "web"))
+		c.put(teamRoute("Mapping", "default/reports, labels: {tier: private}", "a.test", "/reports", "web"))
+		c.evaluate()
+		c.put(policy + teamRoute("Mapping", "default/admin, labels: {tier: private}", "a.test", "/admin", "web, priority: urgent"))
+		r := c.evaluate()
+		if slices.ContainsFunc(r.Diagnostics, func(d snapshot.Diagnostic) bool { return d.Code == CodePreviousTooOpen }) {
+			t.Errorf("a version is withdrawn: %v", r.Diagnostics)
+		}
+		if !slices.ContainsFunc(r.Diagnostics, func(d snapshot.Diagnostic) bool { return d.Code == CodeClosed }) {
+			t.Errorf("GET /admin is not closed: %v", r.Diagnostics)
+		}
+		return envoy.Version(r.Resources)
+	}
+	if resources(keep) != resources("") {
+		t.Error("the denial changes the served configuration")
 	}
 }

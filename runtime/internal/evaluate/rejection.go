@@ -105,6 +105,11 @@ func (x *rejection) previousIsWithdrawn() bool {
 	return x.previous != nil && x.withdrawn[x.previous.Hash]
 }
 
+// isDeniedWithoutEdit reports whether a policy denies the last known good version itself.
+func (x *rejection) isDeniedWithoutEdit() bool {
+	return x.class == snapshot.Denied && x.previous != nil && x.previous.Hash == x.version.hash
+}
+
 // wasTooOpen reports whether the access check has ruled out a fallback of the object.
 func (x *rejection) wasTooOpen() bool { return x.tooOpen != "" }
 
