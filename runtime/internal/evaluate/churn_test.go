@@ -325,6 +325,44 @@ func TestEventsEqualAFreshCompile(t *testing.T) {
 	}
 }
 
+// A retry is due once the admission stage has no version to retain, even if the next event is unrelated.
+func TestDroppingARetainedVersionCausesOneRetry(t *testing.T) {
+	t.Parallel()
+	route := func(name string) string {
+		return teamRoute("Mapping", "a/"+name+", labels: {version: v1}", "a.test", "/"+name, "web")
+	}
+	guard := func(allowed string) string {
+		return line("RoutePolicy", "a/guard", "targetSelectors: [{matchLabels: {version: v1}}], ipAllow: ["+allowed+"]")
+	}
+	keep := func(kind string) string {
+		return policyLine("keep", "admission", "match: {kinds: ["+kind+"]}, onDeny: keepLastGood", `deny contains "kept" if true`)
+	}
+	remove := policyLine("remove", "route", "", `deny contains "removed" if { input.origin.name == "x"; input.route.backends[_] }`)
+	for name, change := range map[string]string{
+		"a guardrail denies the retained route":         keep("Mapping") + remove,
+		"a withdrawn RoutePolicy closes a denied route": keep("RoutePolicy") + remove + guard("192.0.2.0/25"),
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newSharedCluster(t, false)
+			c.put(line("Service", "a/web", onePort) + route("x") + route("z") + guard("192.0.2.0/24"))
+			c.evaluate()
+			c.put(change)
+			c.evaluate()
+			c.put(line("Namespace", "/other", ""))
+			got, rounds := outcomeOf(c.evaluate()), c.Rounds
+			c.put(line("Namespace", "/another", ""))
+			c.evaluate()
+			if c.Rounds != rounds+1 {
+				t.Error("a second unrelated event caused a retry")
+			}
+			c.Fallback.Reopen()
+			if want := outcomeOf(c.evaluate()); !slices.Equal(got, want) {
+				t.Errorf("only before a full retry: %q\nonly after it: %q", linesNotIn(want, got), linesNotIn(got, want))
+			}
+		})
+	}
+}
+
 func linesNotIn(known, lines []string) []string {
 	return slices.DeleteFunc(slices.Clone(lines), func(l string) bool { return slices.Contains(known, l) })
 }

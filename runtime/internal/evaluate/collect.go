@@ -88,6 +88,7 @@ func (f *Fallback) collectErrors(in *round, ref snapshot.Ref) {
 	}
 	in.recordOutput(x)
 	x.class, x.errors = class, in.errors[ref]
+	x.keptByAdmission = in.admission().Kept[object.Get(in.given, ref)] != nil
 	x.mayKeep = x.causeAllowsPrevious() && !x.fitsPreviousClientSettings()
 	x.breaksShared = class == snapshot.Invalid && f.isNew(x) && in.breaksChains(x)
 }

@@ -59,6 +59,8 @@ type Fallback struct {
 	// last is the input of the last round. lastWasFinal means that the next round starts a new evaluation.
 	last         *snapshot.Snapshot
 	lastWasFinal bool
+	// droppedRetained means that the last served configuration is the first without a version that the admission stage retained.
+	droppedRetained bool
 	// quarantined are the platform policies that were quarantined in the last round.
 	quarantined []string
 }

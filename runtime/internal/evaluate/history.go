@@ -35,8 +35,13 @@ func (f *Fallback) accept(in *round, outputs lastgood.Outputs, unusedSecrets map
 		Program:  in.result.Intermediate.Unrestricted,
 		Lost:     f.access.lostTargets.Lost(),
 	}
+	f.droppedRetained = false
 	for _, x := range f.rejections {
+		wasServed := !x.unserved
 		x.unserved = !state.Serves(x.ref)
+		if x.keptByAdmission && wasServed && x.unserved {
+			f.droppedRetained = true
+		}
 		if x.previousIsWithdrawn() && x.previous.Hash == object.Hash(object.Get(state.Accepted, x.ref)) {
 			state.Withdrawn[x.ref] = true
 		}

@@ -71,6 +71,8 @@ type rejection struct {
 	withdrawn map[snapshot.Hash]bool
 	// unserved means that no version of the object was admitted into the last served configuration.
 	unserved bool
+	// keptByAdmission means that the admission stage retained an earlier version when written was last compiled.
+	keptByAdmission bool
 	// breaksShared means that the object is new and makes shared configuration invalid, such as the filters of every listener.
 	breaksShared bool
 	// droppedElsewhere means that another replica has dropped the object for that reason.
