@@ -86,7 +86,7 @@ type guardedRoutes struct {
 	suffix string
 }
 
-// resource returns the route configuration under that name. Its encoding keeps the given name until responseBodies.
+// resource returns the route configuration under that name. Its encoding keeps the given name until reply.encode.
 func (g guardedRoutes) resource() *ir.Resource {
 	out := *g.given
 	out.Name += g.suffix

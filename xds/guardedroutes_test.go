@@ -12,6 +12,7 @@ import (
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	hcm "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
+	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/wrapperspb"
@@ -167,18 +168,16 @@ func TestGuardedRoutesAreSentWithTheirNames(t *testing.T) {
 	if len(published) != 3 {
 		t.Fatalf("the published routes are %v", namesOf(published))
 	}
-	for range 2 { // The second response reuses the buffers.
-		bodies, release := responseBodies(published)
-		for i, r := range published {
-			var sent routev3.RouteConfiguration
-			if err := bodies[i].UnmarshalTo(&sent); err != nil || sent.Name != r.Name || len(sent.VirtualHosts) != 1 {
-				t.Errorf("%s is sent as %v: %v", r.Name, &sent, err)
-			}
-			if &r.Value[0] != &given.Value[0] {
-				t.Errorf("%s has its own copy of the routes", r.Name)
-			}
+	var response discovery.DiscoveryResponse
+	decodeReply(t, (&reply{resources: published}).encode(false), &response)
+	for i, r := range published {
+		var sent routev3.RouteConfiguration
+		if err := response.Resources[i].UnmarshalTo(&sent); err != nil || sent.Name != r.Name || len(sent.VirtualHosts) != 1 {
+			t.Errorf("%s is sent as %v: %v", r.Name, &sent, err)
 		}
-		release()
+		if &r.Value[0] != &given.Value[0] {
+			t.Errorf("%s has its own copy of the routes", r.Name)
+		}
 	}
 }
 

@@ -64,12 +64,12 @@ type localService struct {
 
 // StreamAggregatedResources implements the state-of-the-world protocol.
 func (l *localService) StreamAggregatedResources(g discovery.AggregatedDiscoveryService_StreamAggregatedResourcesServer) error {
-	return l.server.serveStream(g.Context(), sotwWire{g}, l.restrict(g.Context()))
+	return l.server.serveStream(g.Context(), sotwWire{g, false}, l.restrict(g.Context()))
 }
 
 // DeltaAggregatedResources implements the incremental protocol.
 func (l *localService) DeltaAggregatedResources(g discovery.AggregatedDiscoveryService_DeltaAggregatedResourcesServer) error {
-	return l.server.serveStream(g.Context(), deltaWire{g}, l.restrict(g.Context()))
+	return l.server.serveStream(g.Context(), deltaWire{g, false}, l.restrict(g.Context()))
 }
 
 func (l *localService) restrict(ctx context.Context) restrictions {

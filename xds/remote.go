@@ -46,10 +46,10 @@ type remoteService struct {
 
 // StreamAggregatedResources implements the state-of-the-world protocol.
 func (r *remoteService) StreamAggregatedResources(g discovery.AggregatedDiscoveryService_StreamAggregatedResourcesServer) error {
-	return r.server.serveStream(g.Context(), sotwWire{g}, r.restrictions)
+	return r.server.serveStream(g.Context(), sotwWire{g, false}, r.restrictions)
 }
 
 // DeltaAggregatedResources implements the incremental protocol.
 func (r *remoteService) DeltaAggregatedResources(g discovery.AggregatedDiscoveryService_DeltaAggregatedResourcesServer) error {
-	return r.server.serveStream(g.Context(), deltaWire{g}, r.restrictions)
+	return r.server.serveStream(g.Context(), deltaWire{g, false}, r.restrictions)
 }

@@ -121,7 +121,7 @@ func (w *renamingWire) send(r *reply) error {
 func renamedRoutes(r *ir.Resource, suffix string) *ir.Resource {
 	out := *r
 	out.Name += suffix
-	out.Value = appendWithName(nil, &out)
+	out.Value = appendName(slices.Clip(r.Value), out.Name) // Clip makes it copy the shared bytes.
 	return &out
 }
 

@@ -273,8 +273,8 @@ func (s *Server) newest() *publishedSet {
 	return s.current
 }
 
-// Register adds the aggregated discovery service to a gRPC server. Its interceptors and stats handlers must not keep a sent
-// message, because the buffers are reused.
+// Register adds the aggregated discovery service to a gRPC server. Each of its streams then holds a copy of the resources that it
+// is sending, whereas the streams of Serve, ServeLocal and ServeRemote share them.
 func (s *Server) Register(g *grpc.Server) {
 	discovery.RegisterAggregatedDiscoveryServiceServer(g, s)
 }
@@ -283,15 +283,17 @@ func (s *Server) Register(g *grpc.Server) {
 // the TLS configuration, which may require client certificates. If it is nil, Serve uses clear text, which is suitable only
 // for loopback and Unix sockets.
 func (s *Server) Serve(ctx context.Context, l net.Listener, security *tls.Config) error {
+	service := &remoteService{server: s}
 	if security == nil {
-		return serveGRPC(ctx, l, s)
+		return serveGRPC(ctx, l, service)
 	}
-	return serveGRPC(ctx, l, s, grpc.Creds(credentials.NewTLS(security)))
+	return serveGRPC(ctx, l, service, grpc.Creds(credentials.NewTLS(security)))
 }
 
 func serveGRPC(ctx context.Context, l net.Listener, service discovery.AggregatedDiscoveryServiceServer, extra ...grpc.ServerOption) error {
 	options := []grpc.ServerOption{
 		grpc.MaxRecvMsgSize(maxRequestBytes),
+		grpc.ForceServerCodecV2(newSharingCodec()),
 		// Detect dead peers with pings, and permit Envoy's own pings.
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 30 * time.Second, Timeout: 10 * time.Second}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Second, PermitWithoutStream: true}),
@@ -308,10 +310,10 @@ func serveGRPC(ctx context.Context, l net.Listener, service discovery.Aggregated
 
 // StreamAggregatedResources implements the state-of-the-world protocol.
 func (s *Server) StreamAggregatedResources(g discovery.AggregatedDiscoveryService_StreamAggregatedResourcesServer) error {
-	return s.serveStream(g.Context(), sotwWire{g}, restrictions{})
+	return s.serveStream(g.Context(), sotwWire{g, true}, restrictions{})
 }
 
 // DeltaAggregatedResources implements the incremental protocol.
 func (s *Server) DeltaAggregatedResources(g discovery.AggregatedDiscoveryService_DeltaAggregatedResourcesServer) error {
-	return s.serveStream(g.Context(), deltaWire{g}, restrictions{})
+	return s.serveStream(g.Context(), deltaWire{g, true}, restrictions{})
 }

@@ -5,7 +5,6 @@ import (
 
 	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
-	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -44,6 +43,8 @@ type reply struct {
 
 type sotwWire struct {
 	discovery.AggregatedDiscoveryService_StreamAggregatedResourcesServer
+	// copies is set if the gRPC server lacks sharingCodec.
+	copies bool
 }
 
 func (sotwWire) delta() bool { return false }
@@ -60,17 +61,17 @@ func (w sotwWire) recv() (*request, error) {
 }
 
 func (w sotwWire) send(r *reply) error {
-	p := &discovery.DiscoveryResponse{TypeUrl: r.typeURL, VersionInfo: r.version, Nonce: r.nonce, Resources: make([]*anypb.Any, len(r.resources))}
-	bodies, release := responseBodies(r.resources)
-	defer release()
-	for i := range bodies {
-		p.Resources[i] = &bodies[i]
+	encoded := r.encode(false)
+	if w.copies {
+		return encoded.sendCopy(w, &discovery.DiscoveryResponse{})
 	}
-	return w.Send(p)
+	return w.SendMsg(encoded)
 }
 
 type deltaWire struct {
 	discovery.AggregatedDiscoveryService_DeltaAggregatedResourcesServer
+	// copies is set if the gRPC server lacks sharingCodec.
+	copies bool
 }
 
 func (deltaWire) delta() bool { return true }
@@ -88,18 +89,11 @@ func (w deltaWire) recv() (*request, error) {
 }
 
 func (w deltaWire) send(r *reply) error {
-	p := &discovery.DeltaDiscoveryResponse{
-		TypeUrl: r.typeURL, SystemVersionInfo: r.version, Nonce: r.nonce, RemovedResources: r.removed,
-		Resources: make([]*discovery.Resource, len(r.resources)),
+	encoded := r.encode(true)
+	if w.copies {
+		return encoded.sendCopy(w, &discovery.DeltaDiscoveryResponse{})
 	}
-	bodies, release := responseBodies(r.resources)
-	defer release()
-	entries := make([]discovery.Resource, len(r.resources))
-	for i, res := range r.resources {
-		entries[i].Name, entries[i].Version, entries[i].Resource = res.Name, res.Version, &bodies[i]
-		p.Resources[i] = &entries[i]
-	}
-	return w.Send(p)
+	return w.SendMsg(encoded)
 }
 
 func validUTF8(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }

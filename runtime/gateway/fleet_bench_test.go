@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"runtime"
+	"sync/atomic"
 	"testing"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
@@ -17,6 +18,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/proxy/fleet"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -27,7 +29,8 @@ const fleetClients, fleetRoutes = 500, 5000
 
 // BenchmarkFleet measures the time from an edit of one Mapping until 500 delta xDS clients have received it over mutual TLS. All
 // routes are in one route configuration, which is the worst case. The clients run in this process, so both the time and the memory
-// per client include their side of the connection.
+// per client include their side of the connection. The peak is the live memory while an edit was sent to all clients and none has
+// read it. That includes each client's receive window of 64 KiB.
 func BenchmarkFleet(b *testing.B) {
 	for _, services := range []int{500, 5000} {
 		b.Run(fmt.Sprint("services=", services), func(b *testing.B) {
@@ -54,15 +57,25 @@ func BenchmarkFleet(b *testing.B) {
 			if len(set[ir.TypeEndpoint]) != services || len(set[ir.TypeRouteConfig]) != 1 {
 				b.Fatalf("got %d endpoint sets and %d route configurations", len(set[ir.TypeEndpoint]), len(set[ir.TypeRouteConfig]))
 			}
-			server := xds.New(xds.Options{Logger: slog.New(slog.DiscardHandler)})
+			var sent atomic.Int64
+			server := xds.New(xds.Options{Logger: slog.New(slog.DiscardHandler), OnSent: func(xds.Sent) { sent.Add(1) }})
 			server.Publish(set)
 			idle := liveBytes()
 			awaitAll := connectFleet(b, server, set)
-			for timeout := 2; b.Loop(); timeout++ {
-				s = s.Derive([]*snapshot.Object{mapping(0, timeout)}, nil, nil)
+			edits := 0
+			edit := func() {
+				edits++
+				s = s.Derive([]*snapshot.Object{mapping(0, 1+edits)}, nil, nil)
 				server.Publish(compiler.Compile(s).Resources)
+			}
+			for b.Loop() {
+				edit()
 				awaitAll()
 			}
+			edit()
+			testenv.Eventually(b, "the edit is sent to all clients", func() bool { return sent.Load() == int64(edits*fleetClients) })
+			b.ReportMetric((liveBytes()-idle)/fleetClients/1024, "peak-KiB/client")
+			awaitAll()
 			b.ReportMetric((liveBytes()-idle)/fleetClients/1024, "KiB/client")
 			b.ReportMetric(float64(len(set[ir.TypeRouteConfig][0].Value))/1024, "KiB/update")
 			runtime.KeepAlive(compiler)
@@ -78,7 +91,8 @@ func liveBytes() float64 {
 	return float64(m.HeapAlloc + m.StackInuse)
 }
 
-// connectFleet returns when every client has the whole set. awaitAll waits for one more route configuration on each.
+// connectFleet returns when every client has the whole set. The clients then read only in awaitAll, which waits for one
+// more route configuration on each.
 func connectFleet(b *testing.B, server *xds.Server, set ir.ResourceSet) (awaitAll func()) {
 	check := func(err error) {
 		if err != nil {
@@ -93,9 +107,9 @@ func connectFleet(b *testing.B, server *xds.Server, set ir.ResourceSet) (awaitAl
 	trusted.AddCert(identity.Leaf)
 	go server.ServeRemote(b.Context(), l, xds.RemoteOptions{TLS: fleet.MutualTLS(identity, trusted)})
 	security := credentials.NewTLS(&tls.Config{Certificates: []tls.Certificate{identity}, InsecureSkipVerify: true})
-	received := make(chan error, fleetClients)
+	var clients []func(typeURL string) error
 	for i := range fleetClients {
-		conn, err := grpc.NewClient(l.Addr().String(), grpc.WithTransportCredentials(security))
+		conn, err := grpc.NewClient(l.Addr().String(), grpc.WithTransportCredentials(security), grpc.WithStaticStreamWindowSize(64<<10))
 		check(err)
 		b.Cleanup(func() { conn.Close() })
 		stream, err := discovery.NewAggregatedDiscoveryServiceClient(conn).DeltaAggregatedResources(b.Context())
@@ -125,13 +139,13 @@ func connectFleet(b *testing.B, server *xds.Server, set ir.ResourceSet) (awaitAl
 			check(stream.Send(request))
 			check(receive(typeURL))
 		}
-		go func() {
-			for err := error(nil); err == nil; received <- err {
-				err = receive(ir.TypeRouteConfig)
-			}
-		}()
+		clients = append(clients, receive)
 	}
 	return func() {
+		received := make(chan error, fleetClients)
+		for _, receive := range clients {
+			go func() { received <- receive(ir.TypeRouteConfig) }()
+		}
 		for range fleetClients {
 			check(<-received)
 		}
