@@ -153,6 +153,8 @@ type Gateway struct {
 
 	// saved is the content of the last known good file, or nil. After loadLastGood, only saveLastGood uses it.
 	saved ir.ResourceSet
+	// endpointsDue is the earliest time at which a change of endpoints alone is saved. Only keepLastGood uses it.
+	endpointsDue time.Time
 
 	// bootstrapMu guards unsavedBootstrap, which is nil unless its last write has failed.
 	bootstrapMu      sync.Mutex
@@ -329,6 +331,7 @@ func (g *Gateway) run(ctx context.Context, ads, probes net.Listener, snapshots [
 	start("publications", g.followPublications)
 	start("recent changes", g.history.Run)
 	start("state directory", g.keepLastGood)
+	start("validation results", g.validation.keepResults)
 	start("bootstrap watcher", g.followBootstrap)
 	start("Envoy version check", g.checkEnvoyVersion)
 	start("port check", g.watchPortConflicts)

@@ -31,6 +31,10 @@ func (g *Gateway) loadLastGood() {
 	}
 }
 
+// endpointsPause separates a save from the next one in which only endpoints have changed. Pods are replaced all the time, and after a
+// crash the stored endpoints serve only until the first compile.
+const endpointsPause = 10 * time.Second
+
 // keepLastGood stores the served configuration after each change, with pauses in between, and during shutdown if it has changed.
 // It repeats a failed save after each pause.
 func (g *Gateway) keepLastGood(ctx context.Context) error {
@@ -38,21 +42,28 @@ func (g *Gateway) keepLastGood(ctx context.Context) error {
 	for ctx.Err() == nil || len(g.saveDue) > 0 {
 		select {
 		case <-ctx.Done():
+			continue
 		case <-g.saveDue:
-			isLastAttempt := ctx.Err() != nil
-			err := g.saveLastGood(ctx)
-			switch {
-			case err != nil && !failing:
-				g.log.Warn("cannot store the last known good configuration; retrying", "error", err)
-			case err == nil && failing && g.saved != nil:
-				g.log.Info("the last known good configuration is stored again")
-			}
-			failing = err != nil
-			if failing && !isLastAttempt {
-				wakeup.Signal(g.saveDue)
-			}
 		}
-		wakeup.Sleep(ctx, savePause(g.server.Served()))
+		isLastAttempt := ctx.Err() != nil
+		postponed, err := g.saveLastGood(ctx)
+		switch {
+		case err != nil && !failing:
+			g.log.Warn("cannot store the last known good configuration; retrying", "error", err)
+		case err == nil && failing && g.saved != nil:
+			g.log.Info("the last known good configuration is stored again")
+		}
+		failing = err != nil
+		mustRetry := failing && !isLastAttempt
+		if mustRetry {
+			wakeup.Signal(g.saveDue)
+		}
+		pause := savePause(g.server.Served())
+		if postponed {
+			wakeup.Signal(g.saveDue)
+			pause = min(pause, time.Until(g.endpointsDue))
+		}
+		wakeup.Sleep(ctx, pause)
 	}
 	return nil
 }
@@ -69,22 +80,28 @@ func savePause(set ir.ResourceSet) time.Duration {
 }
 
 // saveLastGood stores the objects' last known good versions, the bootstrap, and the xDS resources if Envoy has accepted them.
-func (g *Gateway) saveLastGood(ctx context.Context) error {
+// It postpones a change of endpoints alone until endpointsDue, unless ctx has ended.
+func (g *Gateway) saveLastGood(ctx context.Context) (postponed bool, err error) {
 	served := g.server.Served()
 	g.mu.Lock()
 	publication := g.programs.publication // An endpoint update has no publication of its own.
 	g.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	bounded, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	accepted := g.options.Envoy == "" || g.server.Acknowledged(ctx, publication) == nil
+	accepted := g.options.Envoy == "" || g.server.Acknowledged(bounded, publication) == nil
 	started := time.Now()
-	var err error
-	if accepted && !g.isSaved(served) {
+	endpointsCanWait := ctx.Err() == nil && started.Before(g.endpointsDue)
+	switch {
+	case !accepted, g.isSaved(served):
+	case endpointsCanWait && g.isSavedExceptEndpoints(served):
+		postponed = true
+	default:
+		g.endpointsDue = started.Add(endpointsPause)
 		err = g.saveResources(served)
 	}
-	err = errors.Join(err, g.validation.save(), g.writeBootstrap())
+	err = errors.Join(err, g.validation.fallback.Save(), g.writeBootstrap())
 	g.metrics.Stage("save", time.Since(started))
-	return err
+	return postponed, err
 }
 
 // saveResources replaces the last known good file. If that fails, it removes the file, because a restart would otherwise serve
@@ -100,6 +117,19 @@ func (g *Gateway) saveResources(set ir.ResourceSet) error {
 
 // isSaved reports whether the last known good file already has these resources.
 func (g *Gateway) isSaved(set ir.ResourceSet) bool {
-	equal := func(a, b *ir.Resource) bool { return a == b || reflect.DeepEqual(a, b) }
-	return g.saved != nil && maps.EqualFunc(set, g.saved, func(a, b []*ir.Resource) bool { return slices.EqualFunc(a, b, equal) })
+	return sameResources(set[ir.TypeEndpoint], g.saved[ir.TypeEndpoint]) && g.isSavedExceptEndpoints(set)
+}
+
+func (g *Gateway) isSavedExceptEndpoints(set ir.ResourceSet) bool {
+	return g.saved != nil && maps.EqualFunc(withoutEndpoints(set), withoutEndpoints(g.saved), sameResources)
+}
+
+func withoutEndpoints(set ir.ResourceSet) ir.ResourceSet {
+	set = maps.Clone(set)
+	delete(set, ir.TypeEndpoint)
+	return set
+}
+
+func sameResources(a, b []*ir.Resource) bool {
+	return slices.EqualFunc(a, b, func(x, y *ir.Resource) bool { return x == y || reflect.DeepEqual(x, y) })
 }

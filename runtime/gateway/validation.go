@@ -5,8 +5,10 @@ import (
 	"errors"
 	"path/filepath"
 	"sync"
+	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/runtime/metrics"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/xds/validator"
@@ -89,17 +91,31 @@ func (p *validation) status() validator.Status {
 	return p.validator.Status()
 }
 
-// save writes the last known good versions and the validation results to the disk. The results are only a cache, so their error
-// is logged instead of returned.
-func (p *validation) save() error {
-	err := p.fallback.Save()
-	p.storeResults((*validator.Validator).Save)
-	return err
+// resultsPause separates two writes of all validation results. After a crash, Envoy only validates the newest units again.
+const resultsPause = 10 * time.Minute
+
+// keepResults stores the validation results after the first compile, and then after each resultsPause. close stores the rest.
+func (p *validation) keepResults(ctx context.Context) error {
+	repeatAfter(ctx, p.gateway.firstPublished, resultsPause, func() { p.storeResults((*validator.Validator).Save) })
+	return nil
+}
+
+// repeatAfter calls do when start is closed, and again after each pause, until ctx ends.
+func repeatAfter(ctx context.Context, start <-chan struct{}, pause time.Duration, do func()) {
+	select {
+	case <-ctx.Done():
+		return
+	case <-start:
+	}
+	do()
+	for wakeup.Sleep(ctx, pause) {
+		do()
+	}
 }
 
 func (p *validation) close() { p.storeResults((*validator.Validator).Close) }
 
-// storeResults calls store for the validator, if there is one.
+// storeResults calls store for the validator, if there is one. The results are only a cache, so an error is just logged.
 func (p *validation) storeResults(store func(*validator.Validator) error) {
 	p.mu.Lock()
 	v := p.validator
