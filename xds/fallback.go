@@ -87,7 +87,7 @@ func (st *stream) fallback(sub *subscription, rejected *ir.Resource) *ir.Resourc
 		return nil
 	}
 	good := sub.acked[rejected.Name]
-	if good == nil {
+	if good == nil || good.Value == nil { // A reconnecting client reports only the version.
 		good = st.lastAccepted(sub.typeURL, rejected.Name)
 	}
 	if good == nil || good.Version == rejected.Version {

@@ -52,6 +52,18 @@ func newEnvoyFixture(t *testing.T, delta bool) *envoyFixture {
 
 // newEnvoyFixtureWithDNS is like newEnvoyFixture, with a DNS server on the given port.
 func newEnvoyFixtureWithDNS(t *testing.T, delta bool, dns int) *envoyFixture {
+	return startEnvoyFixture(t, envoyOptions{delta: delta, dns: dns})
+}
+
+type envoyOptions struct {
+	delta bool
+	dns   int
+	// feature is a client feature, and args are further flags.
+	feature string
+	args    []string
+}
+
+func startEnvoyFixture(t *testing.T, o envoyOptions) *envoyFixture {
 	envoy := testenv.Envoy(t)
 	backend := func(text string) *httptest.Server {
 		b := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, text) }))
@@ -67,11 +79,11 @@ func newEnvoyFixtureWithDNS(t *testing.T, delta bool, dns int) *envoyFixture {
 	p := porttest.Free(t, 3)
 	b := &envoyFixture{t: t, socket: filepath.Join(dir, "s"), admin: p[0], port: p[1], tlsPort: p[2], hello: backend("hello"), hallo: backend("hallo")}
 	api := "GRPC"
-	if delta {
+	if o.delta {
 		api = "DELTA_GRPC"
 	}
 	bootstrap := fmt.Sprintf(`
-node: {id: bed, cluster: chancery}
+node: {id: bed, cluster: chancery, client_features: [%s]}
 admin: {address: {socket_address: {address: 127.0.0.1, port_value: %d}}}
 typed_dns_resolver_config:
   name: envoy.network.dns_resolver.cares
@@ -81,7 +93,10 @@ typed_dns_resolver_config:
     dns_resolver_options: {no_default_search_domain: true}
     query_tries: 200 # five seconds each or more: a silent server stays silent for the whole test
 dynamic_resources:
-  ads_config: {api_type: %s, transport_api_version: V3, grpc_services: [{envoy_grpc: {cluster_name: xds}}]}
+  ads_config:
+    api_type: %s
+    transport_api_version: V3
+    grpc_services: [{envoy_grpc: {cluster_name: xds, retry_policy: {retry_back_off: {base_interval: 0.02s, max_interval: 0.2s}}}}]
   cds_config: {ads: {}, resource_api_version: V3}
   lds_config: {ads: {}, resource_api_version: V3}
 static_resources:
@@ -93,7 +108,7 @@ static_resources:
         "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
         explicit_http_config: {http2_protocol_options: {}}
     load_assignment: {cluster_name: xds, endpoints: [{lb_endpoints: [{endpoint: {address: {pipe: {path: %s}}}}]}]}
-`, b.admin, dns, api, b.socket)
+`, o.feature, b.admin, o.dns, api, b.socket)
 	cfg := filepath.Join(dir, "bootstrap.yaml")
 	if err := os.WriteFile(cfg, []byte(bootstrap), 0o600); err != nil {
 		t.Fatal(err)
@@ -104,13 +119,20 @@ static_resources:
 		t.Fatal(err)
 	}
 	cmd := exec.Command(envoy, "-c", cfg, "--disable-hot-restart", "--concurrency", "1", "-l", "warning")
+	cmd.Args = append(cmd.Args, o.args...)
 	cmd.Stdout, cmd.Stderr = log, log
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
+	running, exit := context.WithCancelCause(context.Background())
+	go func() { exit(fmt.Errorf("the Envoy process exited: %v", cmd.Wait())) }()
+	testenv.FailWaitsOn(t, func() error { return context.Cause(running) })
 	t.Cleanup(func() {
+		if running.Err() != nil {
+			t.Error(context.Cause(running))
+		}
 		cmd.Process.Kill()
-		cmd.Wait()
+		<-running.Done()
 		b.stop()
 		if t.Failed() {
 			text, _ := os.ReadFile(log.Name())

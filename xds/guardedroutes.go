@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -23,7 +24,7 @@ const chanceryFilterPrefix = "chancery."
 // rejectsNothing lists the other filters that cannot replace a route's guard. Any unknown filter, such as a Wasm module's, could.
 var rejectsNothing = []string{
 	ir.FilterCORS, ir.FilterCompressor, ir.FilterGRPCWeb, ir.FilterGRPCBridge, ir.FilterGRPCStats,
-	ir.FilterCustomResponse, ir.FilterCustomResponse + ".route", "envoy.filters.http.router",
+	ir.FilterCustomResponse, routeResponseFilter, "envoy.filters.http.router",
 }
 
 // isChainGuard reports whether an HTTP filter can reject the requests of a route that does not ask for it.
@@ -57,6 +58,8 @@ type guardedListener struct {
 	resource *ir.Resource
 	// suffixes has the guardsSuffix values of the chains that use a route configuration, by its given name.
 	suffixes map[string][]string
+	// split computes the split form of resource when the first stream needs it.
+	split func() *splitListener
 }
 
 func newGuardedListener(given *ir.Resource) guardedListener {
@@ -77,6 +80,7 @@ func newGuardedListener(given *ir.Resource) guardedListener {
 	if checksNames { // The same holds for 0.13.0, whose hash lacks the certificate names.
 		l.resource.Version += "1"
 	}
+	l.split = sync.OnceValue(func() *splitListener { return newSplitListener(l.resource) })
 	return l
 }
 

@@ -28,6 +28,9 @@ func (st *stream) advance(now time.Time) (time.Time, error) {
 	st.markChangedEndpoints(newest)
 	st.followNodeZone()
 	st.expire(now)
+	if err := st.managers.advance(now); err != nil {
+		return time.Time{}, err
+	}
 	for _, t := range st.types() {
 		if err := st.send(st.subs[t], now); err != nil {
 			return time.Time{}, err

@@ -70,6 +70,9 @@ func (st *stream) send(sub *subscription, now time.Time) error {
 		st.wakeAt(st.resumeDeadline)
 		return nil
 	}
+	if sub.typeURL == ir.TypeListener && st.managers.isBusy() {
+		return nil
+	}
 	if until := sub.congested(); now.Before(until) {
 		st.wakeAt(until)
 		return nil
@@ -358,10 +361,18 @@ func (st *stream) respond(sub *subscription, content response) error {
 			c.Bytes += uint64(len(r.Value))
 		}
 	})
-	err := st.wire.send(out)
+	err := st.transmit(out)
 	// Sending blocks while the client does not read, so the ACK timeout starts now.
 	sub.unanswered[len(sub.unanswered)-1].at = st.server.timing.now()
 	return err
+}
+
+// transmit writes a response to the wire. Listeners are split only here, so all other state has them whole.
+func (st *stream) transmit(r *reply) error {
+	if r.typeURL == ir.TypeListener && st.managers != nil {
+		return st.managers.sendListeners(r)
+	}
+	return st.wire.send(r)
 }
 
 // resendEndpoints sends the endpoints of changed clusters directly after them. Envoy needs a later EDS response to warm a

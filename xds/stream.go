@@ -71,6 +71,8 @@ type stream struct {
 	// fit adapts resources to an older Envoy. It is nil if the client needs no changes.
 	fit      func(*ir.Resource) (*ir.Resource, string)
 	location location
+	// managers is nil unless the client gets split listeners.
+	managers *managerDelivery
 
 	restrictions restrictions
 	warnOnce     sync.Once
@@ -243,6 +245,11 @@ func (st *stream) handle(q *request, now time.Time) error {
 	if st.withholds(q.typeURL) {
 		return nil
 	}
+	if st.managers != nil {
+		if forward, err := st.managers.receive(q); !forward || err != nil {
+			return err
+		}
+	}
 	sub, first := st.subs[q.typeURL], false
 	if sub == nil {
 		if err := st.rejectIfStale(q); err != nil {
@@ -342,9 +349,14 @@ func (st *stream) types() []string {
 
 // identify records the node of the first request that has one.
 func (st *stream) identify(q *request) {
-	if q.node != nil && st.node() == "" {
-		st.setNode(q.node)
-		st.locate(q.node)
+	if q.node == nil || st.node() != "" {
+		return
+	}
+	st.setNode(q.node)
+	st.locate(q.node)
+	isStarting := len(st.subs) == 0 // A node without an ID gets here again.
+	if isStarting && st.wire.delta() && st.server.splitsListenersFor(q.node) {
+		st.managers = newManagerDelivery(st)
 	}
 }
 

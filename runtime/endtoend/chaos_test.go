@@ -43,7 +43,7 @@ type gatewayProcess struct {
 	output *os.File // no pipe, which the Envoy that outlives the program would hold
 }
 
-func startGatewayProcess(t *testing.T, files map[string]string) *gatewayProcess {
+func startGatewayProcess(t *testing.T, files map[string]string, more ...string) *gatewayProcess {
 	t.Helper()
 	envoy := testenv.Envoy(t)
 	p := porttest.Free(t, 4)
@@ -59,6 +59,7 @@ func startGatewayProcess(t *testing.T, files map[string]string) *gatewayProcess 
 	t.Cleanup(m.expectNoEnvoyRemains)
 	ports := gatewaytest.Ports{Health: m.health, Admin: m.admin, Ready: p[2], ADS: m.ads}
 	m.args = ports.Args([]string{"serve", m.dir}, "--envoy-concurrency", "2", "--state-dir", m.state, "--envoy", envoy, "--envoy-outlives")
+	m.args = append(m.args, more...)
 	m.launch()
 	t.Cleanup(func() {
 		m.process.StopCleanly()
@@ -74,7 +75,12 @@ func (m *gatewayProcess) launch() {
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	cmd := exec.Command(self, m.args...)
+	m.launchProgram(self)
+}
+
+func (m *gatewayProcess) launchProgram(path string) {
+	m.t.Helper()
+	cmd := exec.Command(path, m.args...)
 	cmd.Env = append(os.Environ(), "CHANCERY_TEST_PROGRAM=1")
 	cmd.Stderr = m.output
 	m.process = gatewaytest.Exec(m.t, cmd)

@@ -81,7 +81,8 @@ func newIdentity(seed string) (tls.Certificate, error) {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}, err
 }
 
-// secureBootstrap adds the xDS credential, the fence and the password verifier just before Envoy starts. Stored bootstraps lack them.
+// secureBootstrap adds the xDS credential, the fence, the password verifier and --incremental-listeners just before Envoy starts.
+// Stored bootstraps lack them.
 func (g *Gateway) secureBootstrap(plain []byte) ([]byte, error) {
 	var b bootstrapv3.Bootstrap
 	if err := protojson.Unmarshal(plain, &b); err != nil {
@@ -98,6 +99,7 @@ func (g *Gateway) secureBootstrap(plain []byte) ([]byte, error) {
 			}
 		}
 	}
+	requestIncrementalListeners(&b, g.settings)
 	if g.fence != nil {
 		g.fence.Protect(&b)
 	}

@@ -58,6 +58,8 @@ type Overview struct {
 	Modules []modules.Report `json:"modules,omitempty"`
 	// RecentChanges are those that this replica has seen. Only their JSON form is stable.
 	RecentChanges *recent.List `json:"recent_changes,omitempty"`
+	// Suggestions name the settings that would suit this configuration.
+	Suggestions []string `json:"suggestions,omitempty"`
 }
 
 func (g *Gateway) handler() http.Handler {
@@ -139,6 +141,7 @@ func (g *Gateway) overview(ctx context.Context) *Overview {
 	}
 	if r := g.pipeline.Result(); r != nil {
 		v.describeProgram(r, g.server.Served())
+		v.Suggestions = suggestIncrementalListeners(r.Program, v.Nodes)
 	}
 	g.metrics.Stage("diagnostics", time.Since(started))
 	return v

@@ -143,6 +143,7 @@ func (p *proxy) bootstrap(ctx context.Context, shared *ir.Bootstrap, socket stri
 	if err := envoy.AddPasswordVerifier(b, filepath.Join(filepath.Dir(socket), passwordSocketName)); err != nil {
 		return nil, err
 	}
+	requestIncrementalListeners(b, s)
 	if s.Pool != "" {
 		b.Node.ClientFeatures = append(b.Node.ClientFeatures, poolFeature+s.Pool)
 	}

@@ -18,7 +18,7 @@ var subjects = []struct{ title, prefixes string }{
 	{"Routing", "adopt- bind- default- disable-strict- emissary- gateway- ingress- ipv6- istio- jwks- knative- publish-diagnostics"},
 	{"Policies and tenants", "polic tenan source- max-withdrawn-"},
 	{"Wasm modules", "module"},
-	{"Envoy", "envoy admin- ready- drain- shared-route- shutdown-"},
+	{"Envoy", "envoy admin- ready- drain- incremental- shared-route- shutdown-"},
 	{"Client limits", "max- request- tls- envoy-max-"},
 	{"Validation and xDS", "validator require-validator reconfig- fast- ads- fleet- control-plane-"},
 	{"Kubernetes", "single- certs- cluster-domain label- field- update-status publish- webhook- apiext- config-dir"},

@@ -166,6 +166,8 @@ type Settings struct {
 	RouteMetrics bool
 	// DeferBackendStats makes Envoy create the traffic statistics of a backend with its first request.
 	DeferBackendStats bool
+	// IncrementalListeners makes the Envoy that this process starts ask for each HTTPS chain's connection manager separately.
+	IncrementalListeners bool
 	// SharedRouteConfigs is the number of route configurations that the certificates of a listener share; 0 for one each.
 	SharedRouteConfigs int
 	// ZoneRouting keeps traffic in the zone of each Envoy. Zone, or else NodeName, locates the Envoy of this process.

@@ -48,6 +48,9 @@ resource type that they accepted or rejected. With --cluster, lists every replic
 				if v.Cluster != nil {
 					status["api_server"] = v.Cluster
 				}
+				if len(v.Suggestions) > 0 {
+					status["suggestions"] = v.Suggestions
+				}
 				return reportformat.JSON(env.Out, status)
 			}
 			return writeStatus(env.Out, v)
@@ -117,6 +120,9 @@ func writeStatus(out io.Writer, v *gateway.Overview) error {
 		fmt.Fprintf(w, ", pid %d, up %s, restarts %d, ready %t", e.Process.PID, e.Uptime, e.Process.Restarts, e.Ready)
 	}
 	fmt.Fprintln(w)
+	for _, text := range v.Suggestions {
+		fmt.Fprintf(w, "suggestion: %s\n", text)
+	}
 	if len(v.Nodes) == 0 {
 		fmt.Fprintln(w, "no Envoy is connected")
 	}
