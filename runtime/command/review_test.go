@@ -107,7 +107,7 @@ func TestReviewVerdicts(t *testing.T) {
 			want: []string{"Failed: access widens. 1 route compared.\n", "RoutePolicy/default/shop is removed", "Defaults: --gateway-service-template=chancery --discover\n"}},
 		{name: "removed route", script: "rm base/office.yaml base/shop.yaml", want: []string{"removed: HTTPRoute/default/shop (shop.example.com)"}},
 		{name: "narrowed route", script: "sed -i 's,rules: ..,&matches: [{path: {value: /cart}}]\\, ,' base/shop.yaml",
-			want: []string{"1 changed setting can reject requests.", "matches.path: PathPrefix / -> PathPrefix /cart"}},
+			want: []string{"1 route can reject requests.", "matches.path: PathPrefix / -> PathPrefix /cart"}},
 		{name: "route for all hosts", script: "sed -i s/hostnames/hostname/ base/shop.yaml", exit: exitErrors, want: []string{"New warnings"}, unwanted: []string{"no longer"}},
 		{name: "new error", change: broken, exit: exitErrors, want: []string{"Failed: 1 new error", "\nbase/broken.yaml:"}},
 		{name: "old error", base: broken, script: slowRoute, want: []string{"Passed.", "Also in the base: 1 error"}, unwanted: []string{"broken"}},

@@ -15,18 +15,18 @@ func gatewayPolicy(spec string) string {
 func TestReviewExplainsSettings(t *testing.T) {
 	blog := fileTexts{"base/blog.yaml": deployedRoute("blog", "blog.example.com")}
 	lockOut := fileTexts{"base/all.yaml": gatewayPolicy("ipDeny: [0.0.0.0/0]")}
-	const line = "    ipDeny: (unset) -> 0.0.0.0/0, from RoutePolicy/edge/all spec.ipDeny (base/all.yaml:5); can reject requests\n"
+	const line = "    ipDeny: (unset) -> 0.0.0.0/0, from RoutePolicy/edge/all spec.ipDeny (base/all.yaml:5)\n"
 	mutation := func(timeout string) fileTexts {
 		return fileTexts{"rules/a.rego": "# METADATA\n# custom:\n#   match: {kinds: [HTTPRoute]}\n#   writes: [spec.rules]\npackage chancery.admission.limit\n" +
 			`mutate contains {"op": "set", "path": "/spec/rules/0/timeouts/request", "value": "` + timeout + `"}`}
 	}
 	runReviews(t, reviewedShop, []reviewCase{
 		{name: "inherited guard", base: blog, change: lockOut, unwanted: []string{"Changed routes", "Defaults"},
-			want: []string{"Passed. 2 routes compared. 1 changed setting can reject requests.\n", "2 routes of team default: HTTPRoute/default/blog, HTTPRoute/default/shop\n" + line}},
-		{name: "comment", change: lockOut, args: "base --format markdown", want: []string{"### Changed settings\n```text\nHTTPRoute/default/shop (", line}},
+			want: []string{"Passed. 2 routes compared. 2 routes can reject requests.\n", "can reject requests: 2 routes of team default: HTTPRoute/default/blog, HTTPRoute/default/shop\n" + line}},
+		{name: "comment", change: lockOut, args: "base --format markdown", want: []string{"### Changed settings\n```text\ncan reject requests: HTTPRoute/default/shop (", line}},
 		{name: "JSON", change: lockOut, args: "base --format json", want: []string{`"field": "ipDeny"`, `"mayReject": true`, `"position": "base/all.yaml:5"`, `"change": "changed"`}},
 		{name: "source in the base", base: lockOut, script: "rm base/all.yaml", exit: exitErrors, want: []string{"was from RoutePolicy/edge/all spec.ipDeny (base/all.yaml:5)\n"}},
-		{name: "some of the changes", change: fileTexts{"base/all.yaml": gatewayPolicy("timeouts: {request: 5s}, grpcWeb: true")}, want: []string{"1 of 2 changed settings can reject requests."}},
+		{name: "some of the changes", change: fileTexts{"base/all.yaml": gatewayPolicy("timeouts: {request: 5s}, grpcWeb: true")}, want: []string{"2 routes can reject requests."}},
 		{name: "changed mutation", base: mutation("9s"), change: mutation("8s"), args: "base --policies rules", want: []string{"timeouts.request: 9s -> 8s"}},
 	})
 }

@@ -242,7 +242,7 @@ func (n *resourceCache) join(set ir.ResourceSet, units []cachedUnit[*ir.Resource
 		} else if other.Version != x.Version { // several units may add the same resource
 			n.joinedFrom = joinInput{}
 			*found = append(*found, snapshot.Diagnostic{Severity: snapshot.Error, Code: codeInvalid,
-				Message: fmt.Sprintf("a Wasm module generates %s %s, but an existing one with that name takes precedence", resourceKind(x.Type), x.Name)})
+				Message: fmt.Sprintf("a translator generates %s %s, but an existing one with that name takes precedence", resourceKind(x.Type), x.Name)})
 		}
 	}
 	for url := range touched {

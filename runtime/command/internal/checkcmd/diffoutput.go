@@ -54,7 +54,7 @@ func diffColor(r *compare.Report, errorCount int) reportformat.Color {
 	switch {
 	case errorCount > 0:
 		return reportformat.Red
-	case len(r.Drains)+plan.CountRejecting(r.Settings) > 0:
+	case len(r.Drains) > 0 || plan.RejectionNote(r.Settings) != "":
 		return reportformat.Yellow
 	}
 	return reportformat.Bold

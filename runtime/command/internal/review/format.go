@@ -220,14 +220,15 @@ func (r *Report) changedSettings() []item {
 
 // changedRoutes leaves the details of a route to changedSettings. A generated route stays, because that section names only its source.
 func (r *Report) changedRoutes() (items []item) {
-	hasSettings := map[snapshot.Ref]bool{}
+	hasSettings, hasParagraph := map[snapshot.Ref]bool{}, map[snapshot.Ref]bool{}
 	for _, change := range r.Settings {
 		for _, route := range change.Routes {
 			hasSettings[route.Object] = true
+			hasParagraph[route.Object] = hasParagraph[route.Object] || len(change.Routes) == 1 && route.Change != ""
 		}
 	}
 	for _, c := range r.Routes {
-		if c.Change == compare.Changed && hasSettings[c.Object] {
+		if c.Change == compare.Changed && hasSettings[c.Object] || hasParagraph[c.Object] {
 			if c.DeletedClass.Name == "" {
 				continue
 			}

@@ -147,12 +147,8 @@ func (r *Report) headline() string {
 	if len(reasons)+counts.Compared+counts.Partly == 0 {
 		line += ". " + r.whyNoneCompared()
 	}
-	switch rejecting := plan.CountRejecting(r.Settings); {
-	case rejecting == 0:
-	case rejecting == len(r.Settings):
-		line += ". " + report.Count(rejecting, "changed setting") + " can reject requests"
-	default:
-		line += fmt.Sprintf(". %d of %d changed settings can reject requests", rejecting, len(r.Settings))
+	if note := plan.RejectionNote(r.Settings); note != "" {
+		line += ". " + note
 	}
 	return line + "."
 }

@@ -121,6 +121,21 @@ type removalSearch struct {
 	limit    int
 	examined map[routeKey]bool
 	more     bool
+	// only, if set, has the routes to follow, whether or not the baseline keeps them.
+	only map[*ir.Route]bool
+}
+
+// follows reports whether the requests of a route are of interest.
+func (s *removalSearch) follows(r *ir.Route) bool {
+	if s.only != nil {
+		return s.only[r]
+	}
+	return serves(r)
+}
+
+// isKept reports whether a baseline rule makes a route uninteresting.
+func (s *removalSearch) isKept(route *ir.Route, by *rule) bool {
+	return s.only == nil && by.keeps(route)
 }
 
 type routeKey struct {
@@ -200,7 +215,7 @@ func (c *connection) replacement(was *rule, route *ir.Route) (Widening, bool) {
 	} else if chain := c.base.chain; chain != nil && chain.TCP != nil {
 		w.BaselineOrigins, w.BaselineBackends = chain.Origins, c.base.backends(chain.TCP.Clusters)
 	}
-	return w, was.normalization == nil && !was.keeps(route)
+	return w, was.normalization == nil && !c.removal.isKept(route, was)
 }
 
 // removedChain reports whether the baseline lacks the TCP route that compareTCP described.

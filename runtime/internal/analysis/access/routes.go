@@ -170,7 +170,7 @@ func (c *connection) needsPairing(route *ir.Route, twin *rule) bool {
 		return false
 	}
 	if c.removal != nil {
-		return !twin.keeps(route) && c.removal.examines(route.Origins, route.Name+route.Match.Path)
+		return !c.removal.isKept(route, twin) && c.removal.examines(route.Origins, route.Name+route.Match.Path)
 	}
 	return true
 }
@@ -178,7 +178,7 @@ func (c *connection) needsPairing(route *ir.Route, twin *rule) bool {
 // compares reports whether a route of the next program is of interest.
 func (c *connection) compares(r *ir.Route) bool {
 	if c.removal != nil {
-		return serves(r)
+		return c.removal.follows(r)
 	}
 	return servesContent(r) || c.next.mayServeByPatch(r)
 }

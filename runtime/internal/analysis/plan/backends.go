@@ -13,15 +13,23 @@ import (
 // cluster returns nil for a name that the program lacks.
 func (d *Describer) cluster(name string) *ir.Cluster { return ir.Find(d.program.Clusters, name) }
 
+const (
+	missingBackend = "missing backend"
+	// nowhere is the set of endpoints that stands in for an invalid backendRef.
+	nowhere = "gateway/nowhere"
+)
+
 // backendName returns a Service's name and port as a route of the namespace writes them, or else the address. c may be nil.
 func backendName(c *ir.Cluster, routeNamespace string) string {
-	if c == nil {
-		return "missing backend"
+	if c == nil || c.Name == ir.ClosedCluster {
+		return missingBackend
 	}
 	c, _ = c.SplitStandby()
 	namespace, service, port, isService := ir.ParseServiceSet(c.EndpointSet)
 	switch {
 	case isService:
+	case c.EndpointSet == nowhere:
+		return missingBackend
 	case c.EndpointSet != "":
 		return c.EndpointSet
 	case hostIsService(c):

@@ -27,6 +27,8 @@ type Change struct {
 	// Source is the cause of the new value. It is that of the old value if IsOldSource is set, because no object sets the new one.
 	Source      Source `json:"source,omitzero"`
 	IsOldSource bool   `json:"isOldSource,omitempty"`
+	// Handoff is set if Field is HandoffField.
+	Handoff Handoff `json:"handoff,omitzero"`
 	// A change has either Routes or Listeners. Both are sorted.
 	Routes    []Subject `json:"routes,omitempty"`
 	Listeners []Subject `json:"listeners,omitempty"`
@@ -39,21 +41,31 @@ type Change struct {
 
 // Subject is an object whose settings change, with the hosts and matches that are affected.
 type Subject struct {
-	Object  snapshot.Ref `json:"object"`
-	Hosts   []string     `json:"hosts,omitempty"`
-	Matches []string     `json:"matches,omitempty"`
+	Object snapshot.Ref `json:"object"`
+	// Change is "added" or "removed" if only one side has the object.
+	Change  string   `json:"change,omitempty"`
+	Hosts   []string `json:"hosts,omitempty"`
+	Matches []string `json:"matches,omitempty"`
 }
 
-// Compare returns the changes of the routes and listeners that both results have. The changes that can reject a request come first,
-// and then those with the most objects.
+// Compare returns the changes of the routes and listeners of two results, with the handoffs of added and removed matches. The
+// changes that can reject a request come first, and then those with the most objects.
 func Compare(old, now *translators.Result) []Change {
 	c := newComparer(old, now)
+	c.followsRequests = true
+	return c.compare()
+}
+
+// CompareKept is Compare for only the routes that both results have. It searches for no request, so a gateway can afford it.
+func CompareKept(old, now *translators.Result) []Change { return newComparer(old, now).compare() }
+
+func (c *comparer) compare() []Change {
 	c.compareRoutes()
 	c.compareListeners()
 	c.compareOwnerlessPatches()
 	changes := make([]Change, 0, len(c.groups))
 	for _, g := range c.groups {
-		changes = append(changes, g.finish())
+		changes = append(changes, c.finish(g))
 	}
 	slices.SortStableFunc(changes, byImportance)
 	NameTeams(changes, func(string) string { return "" })
@@ -69,16 +81,6 @@ func NameTeams(changes []Change, tenant func(namespace string) string) {
 		}
 		changes[i].Teams = teams.sorted()
 	}
-}
-
-// CountRejecting returns the number of changes that can reject a request.
-func CountRejecting(changes []Change) (count int) {
-	for _, c := range changes {
-		if c.MayReject {
-			count++
-		}
-	}
-	return count
 }
 
 // ByRoute returns the changes of each route of the new program.
@@ -127,6 +129,7 @@ type changeKey struct {
 	field                      string
 	before, after              [2]string
 	source                     Source
+	handoff                    Handoff
 	mayReject, isAboutListener bool
 }
 
@@ -162,11 +165,15 @@ func (c *comparer) groupOf(d difference, source Source, isAboutListener bool) *c
 		change.After = d.old.replaced
 		key.after[0] = change.After
 	}
+	if c.groupsByKey[key] == nil && !change.Hidden {
+		change.Added, change.Removed = d.added(), d.removed()
+	}
+	return c.group(key, change)
+}
+
+func (c *comparer) group(key changeKey, change Change) *changeGroup {
 	if c.groupsByKey[key] == nil {
-		if !change.Hidden {
-			change.Added, change.Removed = d.added(), d.removed()
-		}
-		g := &changeGroup{change: change, isAboutListener: isAboutListener, compiled: map[*ir.Route]bool{},
+		g := &changeGroup{change: change, isAboutListener: key.isAboutListener, compiled: map[*ir.Route]bool{},
 			hosts: map[snapshot.Ref]textSet{}, matches: map[snapshot.Ref]textSet{}}
 		c.groupsByKey[key] = g
 		c.groups = append(c.groups, g)
@@ -194,10 +201,21 @@ func (g *changeGroup) add(object snapshot.Ref, match string, hosts ...string) {
 	g.matches[object].add(match)
 }
 
-func (g *changeGroup) finish() Change {
+// changeOf returns Subject.Change.
+func (c *comparer) changeOf(ref snapshot.Ref) string {
+	switch was, is := c.old.object(ref), c.now.object(ref); {
+	case was == nil && is != nil:
+		return "added"
+	case was != nil && is == nil:
+		return "removed"
+	}
+	return ""
+}
+
+func (c *comparer) finish(g *changeGroup) Change {
 	var subjects []Subject
 	for object, hosts := range g.hosts {
-		subjects = append(subjects, Subject{Object: object, Hosts: hosts.sorted(), Matches: g.matches[object].sorted()})
+		subjects = append(subjects, Subject{Object: object, Change: c.changeOf(object), Hosts: hosts.sorted(), Matches: g.matches[object].sorted()})
 	}
 	slices.SortFunc(subjects, func(a, b Subject) int { return a.Object.Compare(b.Object) })
 	change := g.change

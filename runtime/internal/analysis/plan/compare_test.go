@@ -36,6 +36,9 @@ func TestCompareExplainsAnEdit(t *testing.T) {
 	header := func(value string) string {
 		return sampleRoute("matches: [{headers: [{name: x-key, value: " + marker + value + "}]}]")
 	}
+	cors := func(methods string) string {
+		return own("cors: {allowOrigins: ['https://a.test'], allowMethods: [" + methods + "]}")
+	}
 	hosts := func(hosts string) string { return strings.Replace(sampleRoute(""), "[a.test]", hosts, 1) }
 	stream := func(service string) string {
 		return objecttest.Manifest("TCPMapping", "default/r", "port: 9001, service: '"+service+":80'")
@@ -60,35 +63,42 @@ func TestCompareExplainsAnEdit(t *testing.T) {
 		route    = "HTTPRoute/default/r"
 		atRoot   = route + " (a.test, prefix /)"
 		byPolicy = "from RoutePolicy/default/on-r spec."
-		rejects  = "; can reject requests"
+		rejects  = "can reject requests: "
 	)
 	for name, c := range map[string]struct {
 		old, now string
 		want     []string
 	}{
-		"new allow list":     {sampleRoute(""), own("ipAllow: [10.0.0.0/8]"), []string{atRoot, "ipAllow: (unset) -> 10.0.0.0/8, " + byPolicy + "ipAllow" + rejects}},
+		"new allow list":     {sampleRoute(""), own("ipAllow: [10.0.0.0/8]"), []string{rejects + atRoot, "ipAllow: (unset) -> 10.0.0.0/8, " + byPolicy + "ipAllow"}},
 		"removed allow list": {own("ipAllow: [10.0.0.0/8]"), sampleRoute(""), []string{atRoot, "ipAllow: 10.0.0.0/8 -> (unset), was " + byPolicy + "ipAllow"}},
-		"shorter allow list": {own("ipAllow: [10.0.0.0/8, 192.0.2.0/24]"), own("ipAllow: [10.0.0.0/8]"), []string{atRoot, "ipAllow: removes 192.0.2.0/24, " + byPolicy + "ipAllow" + rejects}},
+		"shorter allow list": {own("ipAllow: [10.0.0.0/8, 192.0.2.0/24]"), own("ipAllow: [10.0.0.0/8]"), []string{rejects + atRoot, "ipAllow: removes 192.0.2.0/24, " + byPolicy + "ipAllow"}},
 		"wider range":        {own("ipAllow: [10.1.0.0/16]"), own("ipAllow: [10.0.0.0/8]"), []string{atRoot, "ipAllow: removes 10.1.0.0/16; adds 10.0.0.0/8, " + byPolicy + "ipAllow"}},
-		"longer deny list":   {own("ipDeny: [10.0.0.0/8]"), own("ipDeny: [10.0.0.0/8, 192.0.2.0/24]"), []string{atRoot, "ipDeny: adds 192.0.2.0/24, " + byPolicy + "ipDeny" + rejects}},
+		"longer deny list":   {own("ipDeny: [10.0.0.0/8]"), own("ipDeny: [10.0.0.0/8, 192.0.2.0/24]"), []string{rejects + atRoot, "ipDeny: adds 192.0.2.0/24, " + byPolicy + "ipDeny"}},
 		"reordered list":     {own("ipDeny: [10.0.0.0/8, 192.0.2.0/24]"), own("ipDeny: [192.0.2.0/24, 10.0.0.0/8]"), nil},
 		"guard that moves":   {own("ipAllow: [10.0.0.0/8]"), sampleRoute("") + samplePolicy("Gateway", "g", "ipAllow: [10.0.0.0/8]"), nil},
 		"rejecting change first": {own("timeouts: {request: 5s, idle: 9s}"), own("timeouts: {request: 6s, idle: 8s}"), []string{
-			atRoot, "timeouts.idle: 9s -> 8s, " + byPolicy + "timeouts.idle" + rejects, atRoot, "timeouts.request: 5s -> 6s, " + byPolicy + "timeouts.request"}},
-		"narrower path": {paths("/"), paths("/a"), []string{route + " (a.test, path /a)", "matches.path: PathPrefix / -> PathPrefix /a, from " + route + " spec.rules[0].matches[0].path" + rejects}},
-		"wider path":    {paths("/a"), paths("/"), []string{atRoot, "matches.path: PathPrefix /a -> PathPrefix /, from " + route + " spec.rules[0].matches[0].path"}},
-		"lost match":    {paths("/a", "/b"), paths("/a"), []string{route, "matches: removes path /b, from " + route + rejects}},
-		"covered match": {paths("/a", "/a/b"), paths("/a"), []string{route, "matches: removes path /a/b, from " + route}},
-		"new match":     {paths("/a"), paths("/a", "/b"), []string{route, "matches: adds path /b, from " + route}},
-		"hidden match": {header("1"), header("2"), []string{route + ` (a.test, prefix /, header x-key = "(hidden)")`,
-			"matches.headers.x-key: the hidden value changes, from " + route + " spec.rules[0].matches[0].headers" + rejects}},
-		"lost host":                   {hosts("[a.test, b.test]"), hosts("[a.test]"), []string{route, "hostnames: removes b.test, from " + route + rejects}},
-		"wildcard host":               {hosts("[a.test]"), hosts("['*.test']"), []string{route, "hostnames: removes a.test; adds *.test, from " + route}},
-		"host beside a route for all": {hosts("[]"), hosts("[]") + strings.Replace(paths("/a"), "name: r", "name: other", 1), nil},
+			rejects + atRoot, "timeouts.idle: 9s -> 8s, " + byPolicy + "timeouts.idle", "timeouts.request: 5s -> 6s, " + byPolicy + "timeouts.request"}},
+		"narrower path":             {paths("/"), paths("/a"), []string{rejects + route + " (a.test, path /a)", "matches.path: PathPrefix / -> PathPrefix /a, from " + route + " spec.rules[0].matches[0].path"}},
+		"wider path":                {paths("/a"), paths("/"), []string{atRoot, "matches.path: PathPrefix /a -> PathPrefix /, from " + route + " spec.rules[0].matches[0].path"}},
+		"lost match":                {paths("/a", "/b"), paths("/a"), []string{rejects + route + " (a.test)", "requests for path /b get 404: no route in the input serves them"}},
+		"covered match":             {paths("/a", "/a/b"), paths("/a"), []string{route + " (a.test)", "leaves path /a/b to another of its rules"}},
+		"new match":                 {paths("/a"), paths("/a", "/b"), []string{route + " (a.test)", "adds path /b", "backendRefs: (unset) -> web:80, from " + route + " spec.rules[0].backendRefs"}},
+		"higher limit than Envoy's": {sampleRoute(""), own("timeouts: {idle: 10m}"), []string{atRoot, "timeouts.idle: (unset) -> 10m, " + byPolicy + "timeouts.idle"}},
+		"return to Envoy's limit":   {own("timeouts: {idle: 10m}"), sampleRoute(""), []string{rejects + atRoot, "timeouts.idle: 10m -> (unset), was " + byPolicy + "timeouts.idle"}},
+		"fewer CORS methods":        {cors("GET, PUT"), cors("GET"), []string{rejects + atRoot, "cors.allowMethods: removes PUT, " + byPolicy + "cors.allowMethods"}},
+		"more CORS methods":         {cors("GET"), cors("GET, PUT"), []string{atRoot, "cors.allowMethods: adds PUT, " + byPolicy + "cors.allowMethods"}},
+		"hidden match": {header("1"), header("2"), []string{rejects + route + ` (a.test, prefix /, header x-key = "(hidden)")`,
+			"matches.headers.x-key: the hidden value changes, from " + route + " spec.rules[0].matches[0].headers"}},
+		"lost host": {hosts("[a.test, b.test]"), hosts("[a.test]"), []string{rejects + route + " (b.test)", "hostnames: removes b.test, from " + route,
+			"requests for prefix / get 404: no route in the input serves them"}},
+		"wildcard host": {hosts("[a.test]"), hosts("['*.test']"), []string{route, "hostnames: removes a.test; adds *.test, from " + route}},
+		"host beside a route for all": {hosts("[]"), hosts("[]") + strings.Replace(paths("/a"), "name: r", "name: other", 1),
+			[]string{"added HTTPRoute/default/other (a.test)", "takes path /a from " + route}},
 		"new name and timeout": {sampleRoute("timeouts: {request: 5s}"), strings.Replace(sampleRoute("timeouts: {request: 6s}"), "name: r", "name: s", 1),
-			[]string{"HTTPRoute/default/s (a.test, prefix /)", "timeouts.request: 5s -> 6s, from HTTPRoute/default/s spec.rules[0].timeouts.request"}},
-		"one of two rate limits": {limited("x-a"), limited("x-b"), []string{atRoot,
-			"globalRateLimit.descriptors[1].entries.header: x-a -> x-b, " + byPolicy + "globalRateLimit" + rejects}},
+			[]string{"removed " + route + " (a.test)", "leaves prefix / to HTTPRoute/default/s",
+				"added HTTPRoute/default/s (a.test)", "takes prefix / from " + route, "timeouts.request: 5s -> 6s, from HTTPRoute/default/s spec.rules[0].timeouts.request"}},
+		"one of two rate limits": {limited("x-a"), limited("x-b"), []string{rejects + atRoot,
+			"globalRateLimit.descriptors[1].entries.header: x-a -> x-b, " + byPolicy + "globalRateLimit"}},
 		"removed guard with an exemption": {own("externalAuth: {failOpen: true, http: {url: 'https://auth.test'}}"), sampleRoute(""), []string{atRoot,
 			"externalAuth.http.url: https://auth.test -> (unset), was " + byPolicy + "externalAuth.http.url",
 			"externalAuth.http.timeout: 5s -> (unset), was " + byPolicy + "externalAuth.http",
@@ -130,10 +140,10 @@ func TestEqualChangesFormOneGroupAndTheLargestIsFirst(t *testing.T) {
 	inherited := func(timeout string) string { return samplePolicy("Gateway", "g", "timeouts: {request: "+timeout+"}") }
 	got := planOf(t, manyRoutes(6, "9s")+inherited("30s"), manyRoutes(6, "8s")+inherited("10s"))
 	want := []string{
-		"5 routes of team default: HTTPRoute/default/r1, HTTPRoute/default/r2, HTTPRoute/default/r3 and 2 more",
-		"timeouts.request: 30s -> 10s, from RoutePolicy/default/on-g spec.timeouts.request; can reject requests",
-		"HTTPRoute/default/r0 (h0.test, prefix /)",
-		"timeouts.request: 9s -> 8s, from HTTPRoute/default/r0 spec.rules[0].timeouts.request; can reject requests",
+		"can reject requests: 5 routes of team default: HTTPRoute/default/r1, HTTPRoute/default/r2, HTTPRoute/default/r3 and 2 more",
+		"timeouts.request: 30s -> 10s, from RoutePolicy/default/on-g spec.timeouts.request",
+		"can reject requests: HTTPRoute/default/r0 (h0.test, prefix /)",
+		"timeouts.request: 9s -> 8s, from HTTPRoute/default/r0 spec.rules[0].timeouts.request",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got:\n%s", strings.Join(got, "\n"))

@@ -17,6 +17,8 @@ type comparer struct {
 	// changedSecrets and changedClusters have the names that both programs have with different content.
 	changedSecrets, changedClusters textSet
 
+	followsRequests bool
+
 	groups      []*changeGroup
 	groupsByKey map[changeKey]*changeGroup
 }
@@ -77,8 +79,11 @@ func (c *comparer) usesChangedPart(r *ir.Route) bool {
 }
 
 func (c *comparer) compareRoutes() {
-	placements := placementsOf(c.now.program)
-	moved := pairRoutes(placementsOf(c.old.program), placements)
+	oldPlacements, placements := placementsOf(c.old.program), placementsOf(c.now.program)
+	moved := pairRoutes(oldPlacements, placements)
+	if c.followsRequests {
+		c.compareHandoffs(oldPlacements, placements, moved)
+	}
 	for _, ref := range slices.SortedFunc(maps.Keys(moved), snapshot.Ref.Compare) {
 		c.compareReach(ref, moved[ref])
 	}
@@ -110,16 +115,25 @@ func (c *comparer) routeDifferences(old, now *placement, moved *movedObject) []d
 	if hasSameShare && c.routes.Equal(old.route, now.route) && !c.usesChangedPart(now.route) {
 		return nil
 	}
-	all := differences(c.old.Route(old.route), c.now.Route(now.route))
-	all = slices.DeleteFunc(all, func(d difference) bool { return d.followsFromAction(old.route, now.route) })
-	losesMatch := old.match != now.match && !moved.serves(old)
+	all := c.settingDifferences(old.route, now.route)
+	losesMatch := old.match != now.match && !moved.serves(old) && !old.route.Rejects()
+	for i, d := range all {
+		if d.effect() == Match {
+			all[i].mayReject = losesMatch
+		}
+	}
+	return all
+}
+
+// settingDifferences leaves it to the caller whether another match can reject requests.
+func (c *comparer) settingDifferences(old, now *ir.Route) []difference {
+	all := differences(c.old.Route(old), c.now.Route(now))
+	all = slices.DeleteFunc(all, func(d difference) bool { return d.followsFromAction(old, now) })
 	for i, d := range all {
 		switch {
-		case old.route.Rejects():
+		case old.Rejects():
 			all[i].mayReject = false
-		case d.effect() == Match:
-			all[i].mayReject = losesMatch
-		case now.route.Rejects() && d.field() == "response.status":
+		case now.Rejects() && d.field() == "response.status":
 			all[i].mayReject = true
 		}
 	}

@@ -125,15 +125,20 @@ func (d difference) isStricter() bool {
 }
 
 func (d difference) lowersLimit() bool {
-	before := math.Inf(1)
-	if d.old != nil {
-		before = d.old.Amount
+	amountOf := func(s *Setting) float64 {
+		if s != nil {
+			return s.Amount
+		}
+		return cmp.Or(d.setting().unsetAmount, math.Inf(1))
 	}
-	return d.now != nil && d.now.Amount < before
+	return amountOf(d.now) < amountOf(d.old)
 }
 
 // coversAll reports whether each item is an address range within one of the list, as 10.1.0.0/16 is within 10.0.0.0/8.
 func coversAll(list, items []string) bool {
+	if slices.Contains(list, "*") { // as in CORS
+		return true
+	}
 	var ranges []netip.Prefix
 	for _, item := range list {
 		ranges = append(ranges, addressRange(item))

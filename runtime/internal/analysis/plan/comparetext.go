@@ -8,13 +8,14 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/report"
+	"github.com/chancery-gateway/chancery/snapshot"
 )
 
 const (
 	// MaxParagraphs is the number of paragraphs that a report for people shows.
 	MaxParagraphs = 20
 
-	// rejectionNote ends the line of a change that can reject a request.
+	// rejectionNote marks a change that can reject a request.
 	rejectionNote      = "can reject requests"
 	maxNames, maxItems = 3, 5
 	unset              = "(unset)"
@@ -26,34 +27,173 @@ type Paragraph struct {
 	MayReject bool
 }
 
-// Paragraphs formats changes in their order. It joins those that have the same objects and the same MayReject.
+// Paragraphs formats changes in their order. All changes that concern only one object share a paragraph, and so do those of one group.
 func Paragraphs(changes []Change) (paragraphs []Paragraph) {
-	type key struct {
-		subjects  string
-		mayReject bool
-	}
-	positions := map[key]int{}
-	for _, c := range changes {
-		k := key{fmt.Sprint(c.subjects()), c.MayReject}
-		if _, found := positions[k]; !found {
-			positions[k] = len(paragraphs)
-			paragraphs = append(paragraphs, Paragraph{Text: c.heading(), MayReject: c.MayReject})
+	changes = withoutRepetitions(changes)
+	for _, part := range groupedBy(changes, (*Change).paragraphKey) {
+		p := Paragraph{Text: paragraphText(part), MayReject: slices.ContainsFunc(part, func(c Change) bool { return c.MayReject })}
+		if p.MayReject {
+			p.Text = rejectionNote + ": " + p.Text
 		}
-		paragraphs[positions[k]].Text += "\n    " + c.line()
+		paragraphs = append(paragraphs, p)
 	}
 	return paragraphs
 }
 
+// groupedBy keeps the order of the changes, and that of each group's first change.
+func groupedBy(changes []Change, keyOf func(*Change) string) (groups [][]Change) {
+	positions := map[string]int{}
+	for _, c := range changes {
+		key := keyOf(&c)
+		if _, found := positions[key]; !found {
+			positions[key] = len(groups)
+			groups = append(groups, nil)
+		}
+		groups[positions[key]] = append(groups[positions[key]], c)
+	}
+	return groups
+}
+
+func (c *Change) paragraphKey() string {
+	if len(c.subjects()) == 1 {
+		return c.subjects()[0].Object.String()
+	}
+	return fmt.Sprint(c.subjects(), c.MayReject)
+}
+
+func (c *Change) isHandoff() bool { return c.Field == HandoffField }
+
+func hasHandoff(changes []Change) bool {
+	return slices.ContainsFunc(changes, func(c Change) bool { return c.isHandoff() })
+}
+
+// withoutRepetitions omits the list of an object's gained and lost matches if handoffs describe them.
+func withoutRepetitions(changes []Change) []Change {
+	isDescribed := map[snapshot.Ref]bool{}
+	for _, c := range changes {
+		for _, route := range c.Routes {
+			isDescribed[route.Object] = isDescribed[route.Object] || c.isHandoff()
+		}
+	}
+	lacksHandoff := func(s Subject) bool { return !isDescribed[s.Object] }
+	return slices.DeleteFunc(slices.Clone(changes), func(c Change) bool {
+		return c.Field == "matches" && !slices.ContainsFunc(c.Routes, lacksHandoff)
+	})
+}
+
+func paragraphText(changes []Change) string {
+	changes = joinRules(changes)
+	parts := groupedBy(changes, func(c *Change) string { return fmt.Sprint(c.subjects()) })
+	if len(parts) == 1 && !hasHandoff(changes) {
+		return changes[0].heading() + linesOf(changes, "")
+	}
+	whole, hosts := changes[0].subjects()[0], textSet{}
+	for _, part := range parts {
+		hosts.add(part[0].subjects()[0].Hosts...)
+	}
+	whole.Hosts = hosts.sorted()
+	whole.Matches = nil
+	// Lines without a scope come first, so that they do not seem to belong to one.
+	slices.SortStableFunc(parts, func(a, b []Change) int {
+		return min(len(a[0].scope(whole)), 1) - min(len(b[0].scope(whole)), 1)
+	})
+	text := whole.String()
+	for _, part := range parts {
+		scope := part[0].scope(whole)
+		if scope != "" && !hasHandoff(part) {
+			text += "\n    for " + scope + ":"
+		}
+		text += linesOf(part, scope)
+	}
+	return text
+}
+
+// joinRules joins the equal changes that several rules of one object make. The source is then the object, without a field.
+func joinRules(changes []Change) (joined []Change) {
+	if len(changes[0].Routes) != 1 {
+		return changes
+	}
+	keyOf := func(c *Change) string {
+		return fmt.Sprint(c.edit(), c.Handoff, c.Source.Object, c.Source.By, c.IsOldSource, c.Listeners)
+	}
+	for _, equal := range groupedBy(changes, keyOf) {
+		c := equal[0]
+		if len(equal) == 1 || c.Routes == nil || c.Hidden {
+			joined = append(joined, equal...)
+			continue
+		}
+		hosts, matches := textSet{}, textSet{}
+		for _, other := range equal {
+			hosts.add(other.Routes[0].Hosts...)
+			matches.add(other.Routes[0].Matches...)
+		}
+		c.Routes = []Subject{{Object: c.Routes[0].Object, Change: c.Routes[0].Change, Hosts: hosts.sorted(), Matches: matches.sorted()}}
+		c.Source.Field = ""
+		joined = append(joined, c)
+	}
+	return joined
+}
+
+// scope names the matches of a change to one object, and its hosts if the paragraph has more.
+func (c *Change) scope(whole Subject) string {
+	s := c.subjects()[0]
+	scope := abbreviate(s.Matches, "; ", maxNames)
+	if len(s.Hosts) > 0 && len(s.Hosts) < len(whole.Hosts) {
+		scope = strings.TrimSpace(scope + " on " + abbreviate(s.Hosts, ", ", maxNames))
+	}
+	return scope
+}
+
+// linesOf starts with the handoffs, which say whose settings the old values are.
+func linesOf(changes []Change, matches string) string {
+	var handoffs, settings string
+	for _, c := range changes {
+		if c.isHandoff() {
+			handoffs += "\n    " + c.Handoff.text(matches)
+		} else {
+			settings += "\n    " + c.line()
+		}
+	}
+	return handoffs + settings
+}
+
+// RejectionNote returns a text such as "2 routes can reject requests", or "".
+func RejectionNote(changes []Change) string {
+	routes, listeners := map[snapshot.Ref]bool{}, map[snapshot.Ref]bool{}
+	for _, c := range withoutRepetitions(changes) {
+		if !c.MayReject {
+			continue
+		}
+		for _, s := range c.Routes {
+			routes[s.Object] = true
+		}
+		for _, s := range c.Listeners {
+			listeners[s.Object] = true
+		}
+	}
+	var counts []string
+	if len(routes) > 0 {
+		counts = append(counts, report.Count(len(routes), "route"))
+	}
+	if len(listeners) > 0 {
+		counts = append(counts, report.Count(len(listeners), "listener"))
+	}
+	if counts == nil {
+		return ""
+	}
+	return strings.Join(counts, " and ") + " " + rejectionNote
+}
+
 // PaintRejections colors the notes of the paragraphs in a text.
 func PaintRejections(text string, hasColor bool) string {
-	return strings.ReplaceAll(text, rejectionNote+"\n", reportformat.Yellow.Paint(rejectionNote, hasColor)+"\n")
+	return strings.ReplaceAll(text, rejectionNote+": ", reportformat.Yellow.Paint(rejectionNote, hasColor)+": ")
 }
 
 func (c *Change) heading() string {
 	subjects := c.subjects()
 	var names []string
 	for _, s := range subjects {
-		names = append(names, s.Object.String())
+		names = append(names, Subject{Object: s.Object, Change: s.Change}.String())
 	}
 	switch {
 	case len(subjects) == 1:
@@ -70,10 +210,11 @@ func (c *Change) heading() string {
 func (s Subject) String() string {
 	parts := []string{abbreviate(s.Hosts, ", ", maxNames), abbreviate(s.Matches, "; ", maxNames)}
 	parts = slices.DeleteFunc(parts, func(part string) bool { return part == "" })
+	name := strings.TrimSpace(s.Change + " " + s.Object.String())
 	if len(parts) == 0 {
-		return s.Object.String()
+		return name
 	}
-	return s.Object.String() + " (" + strings.Join(parts, ", ") + ")"
+	return name + " (" + strings.Join(parts, ", ") + ")"
 }
 
 // Summary returns a text such as "timeouts.request: 5s -> 2s on 61 routes of 60 teams; can reject requests". It names no object.
@@ -102,9 +243,6 @@ func (c *Change) line() string {
 		text += ", was from " + c.Source.String()
 	case c.Source != Source{}:
 		text += ", from " + c.Source.String()
-	}
-	if c.MayReject {
-		text += "; " + rejectionNote
 	}
 	return text
 }

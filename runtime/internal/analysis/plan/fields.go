@@ -14,6 +14,8 @@ type field struct {
 	form   form
 	// unit is set for a duration. It follows from a Go name that ends in "Millis" or "Seconds".
 	unit time.Duration
+	// unsetAmount is Envoy's default for a Limit. 0 stands for no limit.
+	unsetAmount float64
 	// words replaces the IR's constants.
 	words map[string]string
 }
@@ -103,7 +105,7 @@ var fields = map[string]field{
 	"Forward.RegexRewrite":        {name: "rewrite"},
 	"Forward.HostRewrite":         {name: "urlRewrite.hostname"},
 	"Forward.AutoHostRewrite":     {name: "urlRewrite.hostnameOfBackend"},
-	"Forward.IdleTimeoutMillis":   {name: "timeouts.idle", effect: Limit},
+	"Forward.IdleTimeoutMillis":   {name: "timeouts.idle", effect: Limit, unsetAmount: 300_000},
 	"Forward.Upgrades":            {effect: Exemption},
 	"Forward.Mirrors":             {name: "requestMirror"},
 	"Forward.Hash":                {name: "loadBalancer"},
@@ -125,8 +127,8 @@ var fields = map[string]field{
 	"RetryPolicy.NumRetries":      {name: "attempts"},
 	"RetryPolicy.StatusCodes":     {name: "codes"},
 	"CORS.Origins":                {name: "allowOrigins", effect: Exemption},
-	"CORS.Methods":                {name: "allowMethods", form: commaSeparated},
-	"CORS.Headers":                {name: "allowHeaders", form: commaSeparated},
+	"CORS.Methods":                {name: "allowMethods", effect: Exemption, form: commaSeparated},
+	"CORS.Headers":                {name: "allowHeaders", effect: Exemption, form: commaSeparated},
 	"CORS.ExposeHeaders":          {form: commaSeparated},
 	"CORS.MaxAge":                 {unit: time.Second},
 	"CORS.Credentials":            {name: "allowCredentials"},
@@ -153,7 +155,7 @@ var fields = map[string]field{
 	"Cluster.Keepalive":                   {name: "backend.tcpKeepalive"},
 	"Cluster.HealthChecks":                {name: "healthCheck"},
 	"Cluster.TLS":                         {name: "backend.tls"},
-	"Cluster.MaxResponseHeadersKB":        {name: "backend.maxResponseHeadersKb", effect: Limit},
+	"Cluster.MaxResponseHeadersKB":        {name: "backend.maxResponseHeadersKb", effect: Limit, unsetAmount: 80},
 	"Cluster.ProxyProtocol":               {name: "backend.proxyProtocol", words: map[string]string{"1": "V1", "2": "V2"}},
 	"Cluster.SlowStartMillis":             {name: "backend.slowStart"},
 	"Cluster.HeaderCase":                  {name: "backend.headerCase"},
@@ -230,7 +232,7 @@ var fields = map[string]field{
 
 	"Listener.ProxyProtocol":                 {effect: Guard},
 	"Listener.LogFailedHandshakes":           {name: "accessLog.failedHandshakes"},
-	"Listener.BufferLimit":                   {effect: Limit},
+	"Listener.BufferLimit":                   {effect: Limit, unsetAmount: 1 << 20},
 	"FilterChain.Match":                      {name: inline},
 	"FilterChain.HTTP":                       {name: inline},
 	"DownstreamTLS.Certificates":             {name: "certificateRefs", form: secretName},
@@ -242,14 +244,14 @@ var fields = map[string]field{
 	"HTTPChain.MaxConcurrentStreams":         {effect: Limit},
 	"HTTPChain.Settings":                     {name: inline},
 	"HTTPChain.AccessLogs":                   {name: "furtherAccessLog"},
-	"TCPChain.IdleTimeoutMillis":             {name: "timeouts.idle", effect: Limit},
+	"TCPChain.IdleTimeoutMillis":             {name: "timeouts.idle", effect: Limit, unsetAmount: 3600_000},
 	"TrustedProxies.Ranges":                  {form: commaSeparated},
 	"HTTPSettings.RejectEscapedSlashes":      {effect: Guard},
 	"HTTPSettings.AcceptHTTP10":              {name: "http10", effect: Exemption},
 	"HTTPSettings.SuppressEnvoyHeaders":      {name: "envoyHeaders", words: map[string]string{"true": "false"}},
 	"HTTPSettings.PreserveExternalRequestID": {name: "keepRequestId"},
-	"HTTPSettings.MaxRequestHeadersKB":       {effect: Limit},
-	"HTTPSettings.MaxRequestHeaders":         {effect: Limit},
+	"HTTPSettings.MaxRequestHeadersKB":       {effect: Limit, unsetAmount: 60},
+	"HTTPSettings.MaxRequestHeaders":         {effect: Limit, unsetAmount: 100},
 	"HTTPSettings.IdleTimeoutMillis":         {},
 	"HTTPSettings.MaxConnectionMillis":       {name: "clients.maxConnectionDuration"},
 	"HTTPSettings.MaxRequestsPerConnection":  {name: "clients.maxRequestsPerConnection"},
@@ -288,7 +290,7 @@ var notWalked = map[string]string{
 	"Cluster":            "Name StatName Host Port EndpointSet Service Namespace HTTP2 HTTPVersion CircuitBreakers ClusterIP DNSName ForwardAuth SecretHeaders TrafficDefaults Origins",
 	"CircuitBreaker":     "Priority",
 	"RateLimitAction":    "Kind",
-	"Feature":            "Origins At SkipFrom AwaitedLists",
+	"Feature":            "Origins At SkipFrom AwaitedLists OptionalFor",
 	"Service":            "Cluster",
 	"ExternalAuth":       "Service",
 	"AuthorizationRule":  "Headers",

@@ -37,7 +37,8 @@ type Setting struct {
 	// Amount is the number of a setting with the effect Limit. It is +Inf if the value disables the limit.
 	Amount float64
 
-	original string
+	unsetAmount float64
+	original    string
 	// replaced is the value that a patch has overwritten, or "".
 	replaced string
 	origin   origin

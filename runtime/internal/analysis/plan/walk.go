@@ -179,7 +179,9 @@ func (c *collector) addLimit(p place, text string, amount float64) {
 		text = "no limit"
 		amount = math.Inf(1)
 	}
-	c.add(p, text).Amount = amount
+	s := c.add(p, text)
+	s.Amount = amount
+	s.unsetAmount = p.unsetAmount
 }
 
 // add appends a setting, and returns it. It hides the credentials of URLs in any field.

@@ -55,7 +55,7 @@ func (c *comparison) findEdits() {
 		if translator := xdswrites.TranslatorOf(name); translator.Name != "" {
 			c.addObject(mark, translator)
 		} else {
-			c.edits = append(c.edits, edit{mark: mark, name: "Wasm module " + name})
+			c.edits = append(c.edits, edit{mark: mark, name: "translator " + name})
 		}
 	}
 	if len(c.edits) == 0 && c.old.policies.Digest != c.now.policies.Digest { // as after an edit of a bundle's data
@@ -243,7 +243,7 @@ func (c *comparison) routes(refs []snapshot.Ref) (routes Excerpt) {
 
 // settings formats the changed settings at once, because keeping them would keep both results in memory. It visits every route.
 func (c *comparison) settings() (lines Excerpt) {
-	changes := plan.Compare(c.old.result, c.now.result)
+	changes := plan.CompareKept(c.old.result, c.now.result)
 	plan.NameTeams(changes, c.tenantOf)
 	for _, setting := range changes {
 		lines.add(Item{Text: setting.Summary()})

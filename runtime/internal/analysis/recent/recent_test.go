@@ -177,7 +177,7 @@ func TestTranslatorThatGoesLiveWithATeamsEditPages(t *testing.T) {
 	g := start(t)
 	g.modules = map[string]string{"edge/tls": "1", "greeter": "1"}
 	g.publish("!" + service("shop"))
-	const want = "platform and shop | + Translator/edge/tls, + Wasm module greeter, - Service/shop/web | stops HTTPRoute/shop/web"
+	const want = "platform and shop | + Translator/edge/tls, + translator greeter, - Service/shop/web | stops HTTPRoute/shop/web"
 	if got := g.entries()[0]; !strings.HasPrefix(got, want) || !slices.Equal(g.stops(), []string{"shop platform"}) {
 		t.Errorf("got %q with the stops %q", got, g.stops())
 	}

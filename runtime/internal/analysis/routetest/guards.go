@@ -241,6 +241,6 @@ func (c *client) customFilter(position ir.FilterPosition) func(*ir.Feature) *res
 		if c.ignoresResponseFilters && f.Custom.ResponseOnly && !f.Custom.Guard {
 			return nil
 		}
-		return &response{unknown: unknownResponse, reason: "the filter " + f.Custom.Name + " of a Wasm module can change or reject the request"}
+		return &response{unknown: unknownResponse, reason: "the filter " + f.Custom.Name + " of a translator can change or reject the request"}
 	}
 }

@@ -1,0 +1,39 @@
+package plan
+
+import "fmt"
+
+// text returns a sentence about the matches, whose subject is their object.
+func (h Handoff) text(matches string) string {
+	other := h.Other.String()
+	if h.IsOwn {
+		other = "another of its rules"
+	}
+	if h.IsPartial {
+		matches = "a part of " + matches
+	}
+	verb := func(certain, uncertain string) string {
+		if h.IsUncertain {
+			return uncertain
+		}
+		return certain
+	}
+	switch {
+	case h.IsAdded && h.OtherListener != "":
+		return "adds " + matches + ", which " + other + " served on " + h.OtherListener
+	case h.IsAdded && other == "":
+		return "adds " + matches
+	case h.IsAdded:
+		return verb("takes ", "may take ") + matches + " from " + other
+	case h.Status == 0 && !h.IsRefused:
+		return verb("leaves ", "may leave ") + matches + " to " + other
+	}
+	response := fmt.Sprint(h.Status)
+	if h.IsRefused {
+		response = "no connection"
+	}
+	text := "requests for " + matches + verb(" get ", " may get ") + response
+	if h.OtherListener != "" {
+		return text + "; clients must use " + h.OtherListener + ", where " + other + " serves them"
+	}
+	return text + ": no route in the input serves them"
+}
