@@ -48,7 +48,7 @@ func Parse(url string, text []byte, origins []ir.Origin) (*ir.Resource, *checks.
 	}
 	m := empty()
 	if err := unmarshal(text, m); err != nil {
-		return nil, nil, fmt.Errorf("%s", wire.ErrorText(err))
+		return nil, nil, err
 	}
 	var f checks.Errors
 	f.CheckMessage(m)

@@ -28,12 +28,15 @@ func unmarshal(text []byte, m proto.Message) error {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
 	if decoder.Decode(&document) != nil || !wrapUnlinked(document, m.ProtoReflect().Descriptor()) {
-		return err
+		return describeError(err, text)
 	}
 	if text, err = json.Marshal(document); err != nil {
 		return err
 	}
-	return protojson.Unmarshal(text, m)
+	if err := protojson.Unmarshal(text, m); err != nil {
+		return describeError(err, text)
+	}
+	return nil
 }
 
 // wrapUnlinked puts the unlinked extensions of a message into TypedStructs, and reports whether there were any. It follows the
