@@ -164,7 +164,7 @@ func (m *Modules) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "rollback":
 		err = m.host.Rollback(name)
 		if fault.Is(err, fault.NoPrevious) {
-			err = fmt.Errorf("%w; a rollback never unloads a first version. %s", err, removalAdvice(name))
+			err = fmt.Errorf("%w; a rollback never unloads a first version, to which an earlier rollback may have returned. %s", err, removalAdvice(name))
 		}
 	case "reset":
 		if err = m.host.Reset(name); err == nil {

@@ -184,7 +184,7 @@ func (l List) LastTimes() map[string]time.Time {
 func (l List) Write(out io.Writer) error {
 	fmt.Fprintf(out, "recent changes (this replica, since %s)\n", l.Since.UTC().Format("2006-01-02 15:04 MST"))
 	if len(l.Changes) == 0 {
-		fmt.Fprintln(out, "  none; a change before the start is in the log of an earlier process")
+		fmt.Fprintln(out, "  none; earlier changes are in the log of an earlier process, unless none was running")
 	}
 	// A line without tabs would end the alignment, so the table is made first.
 	var table strings.Builder
