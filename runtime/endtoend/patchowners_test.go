@@ -187,6 +187,43 @@ func TestReviewFailsWheneverARequestEscapesAPatch(t *testing.T) {
 	}
 }
 
+func TestNewRouteCannotEscapeOrGainAPatch(t *testing.T) {
+	t.Parallel()
+	const forward = "{backendRefs: [{name: web, port: 80}]}"
+	set := func(path, value string) string {
+		return `mutate contains {"op": "set", "path": concat("/", [at, "` + path + `"]), "value": ` + value + `} if some at in selected`
+	}
+	newPath := shopRules([]shopRule{{"public", "/admin", "web"}})
+	for name, c := range map[string]struct{ translator, added string }{
+		"it gains a rewrite":       {routePatch(`startswith(r.name, "shop/public-")`, set("route/prefixRewrite", `"/internal"`)), newPath},
+		"it keeps a forged header": {routePatch(`startswith(r.name, "shop/web-")`, set("requestHeadersToRemove/-", `"x-user"`)), newPath},
+		"its host is more specific": {routePatch("true", `mutate contains {"op": "set", "path": "/virtualHosts/-", "value": {"name": "internal",
+			"domains": ["*.internal.test"], "routes": [{"match": {"prefix": "/"}, "directResponse": {"status": 403}}]}}`), routeOnHost("new", "a.internal.test", forward)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			site := func(more ...string) string {
+				return join(append(more, shopGateway(8080), shopService("web", 9, "http"), shopRules([]shopRule{{"web", "/a", "web"}}), routeOnHost("all", "'*.test'", forward))...)
+			}
+			control := committed(t, site())
+			control.write("in/site.yaml", site(c.added))
+			control.expect("review in --base HEAD", 0, "Passed")
+			repo := committed(t, site(c.translator))
+			repo.write("in/site.yaml", site(c.translator, c.added))
+			repo.expect("review in --base HEAD", 1, "translator default/patch patches")
+		})
+	}
+}
+
+func TestDiffListsTheListenerThatAPatchMoves(t *testing.T) {
+	t.Parallel()
+	site := join(shopGateway(8080), shopService("web", 9, "http"), shopRules([]shopRule{{"web", "/", "web"}}))
+	mover := strings.Replace(routePatch("true", `mutate contains {"op": "set", "path": "/address/socketAddress/portValue", "value": 8081}`), xdsRoutes, xdsListener, 1)
+	repo := committed(t, site)
+	repo.write("moved.yaml", join(site, mover))
+	repo.expect("diff in moved.yaml", 0, "8080 -> 8081", "a patch of translator default/patch changes")
+}
+
 func TestPatchConcernsOnlyTheRequestsThatPassIt(t *testing.T) {
 	t.Parallel()
 	follow := routePatch(`r.match.pathSeparatedPrefix == "/cart"`,
@@ -207,6 +244,14 @@ func TestPatchConcernsOnlyTheRequestsThatPassIt(t *testing.T) {
 	repo.expect("test in --tests home.yaml", 0, "1 of 1 test passed")
 	repo.expect("test in --tests cart.yaml", 2, "translator default/patch patches envoy.route.internalRedirectPolicy")
 	repo.expect("explain in --object HTTPRoute/shop/web", 0, "envoy.route.internalRedirectPolicy.maxInternalRedirects", "Translator/default/patch")
+
+	repo.expect("explain in http://shop.test:8080/", 0, "patched: envoy.cluster.lbPolicy: RANDOM, from Translator/default/balancing")
+
+	// Other annotations change no patch.
+	misspelled := strings.Replace(follow, "namespace: default}", `namespace: default, annotations: {owner: a, chancery.dev/ignore-in-tests: "ture"}}`, 1)
+	repo.write("in/site.yaml", site(misspelled, rules...))
+	repo.expect("review in --base HEAD", 0, "Passed")
+	repo.expect("check in", 0, `"ture" has no effect`)
 
 	// The patched rule gets another index and name.
 	repo.write("in/site.yaml", site(follow, append([]shopRule{{"web", "/help", "web"}}, rules...)...))

@@ -297,7 +297,7 @@ func (m *Modules) Findings() []snapshot.Diagnostic {
 	status := m.host.Status()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	out := slices.Concat(m.specs.unread, m.idleWarnings())
+	out := slices.Concat(m.specs.unread, m.idleWarnings(), m.annotationWarnings())
 	add := func(name string, code *snapshot.Code, message string, err error) {
 		d := snapshot.Diagnostic{Severity: snapshot.Error, Code: code, Message: message}
 		var f *fault.Error

@@ -239,6 +239,9 @@ func writeTrace(sess *session.Session, t *requestTrace, answersFirst bool) error
 	for _, note := range t.Unchecked {
 		text += reportformat.Yellow.Paint("not checked: ", colored) + cli.Printable(note) + "\n"
 	}
+	for _, patch := range t.Patches {
+		text += reportformat.Yellow.Paint("patched: ", colored) + cli.Printable(patch) + "\n"
+	}
 	if len(t.Ignored) > 0 {
 		text += reportformat.Yellow.Paint("assumed: ", colored) + cli.Printable(routetest.IgnoredText(t.Ignored)) + "\n"
 	}

@@ -61,8 +61,8 @@ type lister struct {
 	program *ir.Program
 	// unchecked has the route objects whose guards may differ from the program's.
 	unchecked map[snapshot.Ref]bool
-	// patchedBy names a translator for each object on whose way a patch can remove a guard.
-	patchedBy map[snapshot.Ref]string
+	// patchedBy names a translator for each route on whose way a patch can remove a guard.
+	patchedBy map[patchedRoute]string
 	// problems names a gap or error of each object that has one.
 	problems map[snapshot.Ref]string
 }
@@ -70,7 +70,7 @@ type lister struct {
 // List returns the routes of a result.
 func List(in *preview.Result) []Route {
 	l := lister{Result: in, program: in.Effective(), unchecked: in.UncheckedRoutes(), problems: problemsOf(in)}
-	l.patchedBy = patchedObjects(xdswrites.NewIndex(in.Result), l.program)
+	l.patchedBy = patchedRoutes(xdswrites.NewIndex(in.Result), l.program)
 	rows := slices.Concat(l.httpRoutes(), l.streams())
 	return append(rows, l.missingFrom(rows)...)
 }
@@ -147,7 +147,7 @@ func (l lister) httpRoute(r *ir.Route, chain *ir.FilterChain) Route {
 			row.Access = noBackend
 		}
 	}
-	return l.withObject(row, cmp.Or(r.Origins...))
+	return l.withObject(row, cmp.Or(r.Origins...), r)
 }
 
 // isProbe reports whether a route is one of the gateway's two health probes, and not a user's route for the same path.
@@ -211,7 +211,7 @@ func (l lister) streams() (rows []Route) {
 				origins = []ir.Origin{cmp.Or(c.Origins...)}
 			}
 			for _, origin := range origins {
-				rows = append(rows, l.withObject(row, origin))
+				rows = append(rows, l.withObject(row, origin, nil))
 			}
 		}
 	}
@@ -234,7 +234,7 @@ func (l lister) missingFrom(listed []Route) (rows []Route) {
 		}
 	}
 	for ref, position := range positions {
-		row := l.withObject(Route{Access: unknown, Position: position}, ref)
+		row := l.withObject(Route{Access: unknown, Position: position}, ref, nil)
 		row.Host = strings.Join(slices.Compact(hostnames.Of(l.get(ref))), ", ")
 		if !hasRow[row.ref] {
 			rows = append(rows, row)
@@ -243,7 +243,7 @@ func (l lister) missingFrom(listed []Route) (rows []Route) {
 	return rows
 }
 
-func (l lister) withObject(row Route, origin snapshot.Ref) Route {
+func (l lister) withObject(row Route, origin snapshot.Ref, r *ir.Route) Route {
 	row.ref = routetable.WrittenOrigins(l.Admitted, []ir.Origin{origin})[0]
 	row.Object, row.Tenant = row.ref.String(), l.Admitter.Tenant(row.ref.Namespace)
 	if o := l.get(row.ref); o != nil {
@@ -253,8 +253,8 @@ func (l lister) withObject(row Route, origin snapshot.Ref) Route {
 	switch {
 	case l.unchecked[origin], l.unchecked[row.ref]:
 		row.Access, row.whyUnknown = unknown, cmp.Or(problem, "not translated")
-	case l.patchedBy[origin] != "" && row.Access == authenticated:
-		row.Access, row.whyUnknown = unknown, "patched by translator "+l.patchedBy[origin]
+	case l.patchedBy[patchedRoute{origin, r}] != "" && row.Access == authenticated:
+		row.Access, row.whyUnknown = unknown, "patched by translator "+l.patchedBy[patchedRoute{origin, r}]
 	case row.Access == unknown:
 		row.whyUnknown = cmp.Or(problem, row.whyUnknown)
 	}

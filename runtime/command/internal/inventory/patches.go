@@ -9,19 +9,25 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// patchedObjects returns a translator for each route object whose requests pass a patch that can remove a guard.
-func patchedObjects(all *xdswrites.Index, p *ir.Program) map[snapshot.Ref]string {
+// patchedRoute is an HTTP route, or the object of a TCP route.
+type patchedRoute struct {
+	origin snapshot.Ref
+	route  *ir.Route
+}
+
+// patchedRoutes returns a translator for each route whose requests pass a patch that can remove a guard.
+func patchedRoutes(all *xdswrites.Index, p *ir.Program) map[patchedRoute]string {
 	mayWiden := all.Select((*xdswrites.Patch).MayWiden)
 	if mayWiden == nil {
 		return nil
 	}
-	unlisted, translators := mayWiden.Select((*xdswrites.Patch).IsUnlisted), map[snapshot.Ref]string{}
+	unlisted, translators := mayWiden.Select((*xdswrites.Patch).IsUnlisted), map[patchedRoute]string{}
 	mark := func(origins []ir.Origin, chain *ir.FilterChain, r *ir.Route, onTheWay []*xdswrites.Patch) {
 		// Even a connect timeout can turn off a guard that fails open.
 		patches := slices.Concat(onTheWay, unlisted.OnClusters(xdswrites.Backends(chain, r)...), mayWiden.OnClusters(xdswrites.GuardServers(chain, r)...))
 		for _, origin := range origins {
-			if len(patches) > 0 {
-				translators[origin] = cmp.Or(translators[origin], patches[0].Module)
+			if key := (patchedRoute{origin, r}); len(patches) > 0 {
+				translators[key] = cmp.Or(translators[key], patches[0].Module)
 			}
 		}
 	}

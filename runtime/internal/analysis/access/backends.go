@@ -64,8 +64,12 @@ func (r servedRoute) guardKey() string {
 		}
 		parts = append(parts, kind, config, f.SkipFrom, f.AwaitedLists)
 	}
-	for _, p := range r.guardingPatches(r.route) {
-		parts = append(parts, p.Key)
+	for _, p := range r.routePatches(r.route) {
+		if p.IsUnlisted() {
+			parts = append(parts, p.Key)
+		} else if p.ChangesRequestHeader() { // It counts only between the routes of one backend.
+			parts = append(parts, p.Key, r.services(r.route))
+		}
 	}
 	text, _ := json.Marshal(parts) // the IR is plain data
 	return string(text)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/xdswrites"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -70,15 +71,15 @@ func hasSameObjects(old, now *translators.Result) bool {
 	return !slices.ContainsFunc(now.Snapshot.Changes(old.Snapshot), func(c snapshot.Change) bool { return differs(c.Old, c.New) })
 }
 
-// isTranslatorEdited ignores the annotation for tests, which changes no patch.
+// isTranslatorEdited ignores labels and annotations, which change no patch.
 func isTranslatorEdited(ref snapshot.Ref, old, now *translators.Result) bool {
 	was := old.Snapshot.Get(ref.GroupKind(), ref.Namespace, ref.Name)
 	is := now.Snapshot.Get(ref.GroupKind(), ref.Namespace, ref.Name)
 	if was == nil || is == nil {
 		return was != is
 	}
-	fields := changedFields("", editableFields(was), editableFields(is))
-	return len(fields) > 0 && !slices.Equal(fields, []string{"metadata.annotations." + xdswrites.IgnoreAnnotation})
+	isInSpec := func(field string) bool { return !strings.HasPrefix(field, "metadata.") }
+	return slices.ContainsFunc(changedFields("", editableFields(was), editableFields(is)), isInSpec)
 }
 
 // addUnknown keeps the first field of each translator. patch may be nil.
@@ -163,8 +164,8 @@ func (c *connection) patchWeakening(was, now *ir.Route) *Weakening {
 		return nil
 	}
 	var patch *xdswrites.Patch
-	if c.betweenRoutes { // Other routes have other backends and headers as a rule.
-		patch = xdswrites.FirstMissing(c.base.guardingPatches(was), c.next.routePatches(now))
+	if c.betweenRoutes {
+		patch = c.patchBetweenRoutes(was, now)
 	} else {
 		patch = cmp.Or(xdswrites.Difference(c.base.connectionPatches(), c.next.connectionPatches()),
 			xdswrites.Difference(c.base.routePatches(was), c.next.routePatches(now)), c.backendPatchDifference(was, now), c.serverPatchDifference(was, now))
@@ -177,6 +178,22 @@ func (c *connection) patchWeakening(was, now *ir.Route) *Weakening {
 		origins = originsOf(was, now)
 	}
 	return &Weakening{Guard: Patch, Replaced: true, Origins: origins, Detail: fmt.Sprintf("translator %s patches %s differently", patch.Module, patch.Field())}
+}
+
+// patchBetweenRoutes compares only the patches that can guard, or turn off a guard. Other routes have other settings as a rule.
+func (c *connection) patchBetweenRoutes(other, own *ir.Route) *xdswrites.Patch {
+	if patch := xdswrites.Difference(c.base.guardingPatches(other), c.next.guardingPatches(own)); patch != nil {
+		return patch
+	}
+	services := c.next.services(own)
+	sharesBackend := slices.ContainsFunc(c.base.services(other), func(s string) bool { return slices.Contains(services, s) })
+	for _, patch := range c.base.routePatches(other) {
+		covers := func(p *xdswrites.Patch) bool { return p.CoversHeaderOf(patch) }
+		if sharesBackend && patch.ChangesRequestHeader() && !slices.ContainsFunc(c.next.routePatches(own), covers) {
+			return patch
+		}
+	}
+	return nil
 }
 
 // backendPatchDifference returns a patch of a backend on one side that no backend on the other side is patched like.

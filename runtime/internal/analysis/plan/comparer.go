@@ -18,13 +18,16 @@ type comparer struct {
 	changedSecrets, changedClusters textSet
 
 	followsRequests bool
+	// patchesOfHosts caches the differences between two virtual hosts.
+	patchesOfHosts map[[2]hostKey][]difference
 
 	groups      []*changeGroup
 	groupsByKey map[changeKey]*changeGroup
 }
 
 func newComparer(old, now *translators.Result) *comparer {
-	c := &comparer{old: New(old), now: New(now), changedSecrets: textSet{}, changedClusters: textSet{}, groupsByKey: map[changeKey]*changeGroup{}}
+	c := &comparer{old: New(old), now: New(now), changedSecrets: textSet{}, changedClusters: textSet{}, groupsByKey: map[changeKey]*changeGroup{},
+		patchesOfHosts: map[[2]hostKey][]difference{}}
 	for _, secret := range c.now.program.Secrets {
 		if before := ir.Find(c.old.program.Secrets, secret.Name); before != nil && !reflect.DeepEqual(before, secret) {
 			c.changedSecrets.add(secret.Name)

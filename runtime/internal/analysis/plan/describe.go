@@ -30,14 +30,15 @@ type Describer struct {
 	// earlierFractions is nil until share needs it.
 	earlierFractions map[*ir.Fraction]*ir.Fraction
 	// patches builds the index on first use. patchValues caches the settings of equal patches.
-	patches     func() *xdswrites.Index
-	patchValues map[patchKey][]Setting
+	patches        func() *xdswrites.Index
+	patchValues    map[patchKey][]Setting
+	patchesOfHosts map[hostKey][]Setting
 }
 
 // New returns a Describer for the nodes of r.Program.
 func New(r *translators.Result) *Describer {
 	return &Describer{result: r, program: cmp.Or(r.Program, &ir.Program{}),
-		patches: sync.OnceValue(func() *xdswrites.Index { return xdswrites.NewIndex(r) }), patchValues: map[patchKey][]Setting{},
+		patches: sync.OnceValue(func() *xdswrites.Index { return xdswrites.NewIndex(r) }), patchValues: map[patchKey][]Setting{}, patchesOfHosts: map[hostKey][]Setting{},
 		features: map[*ir.Feature][]Setting{}, clusters: map[*ir.Cluster][]Setting{}, digests: map[*ir.Secret]string{}}
 }
 

@@ -89,9 +89,10 @@ func DrainsWithPatches(old, now *translators.Result) []Drain {
 		}
 	}
 	for _, l := range old.Program.Listeners {
-		add(l.Name, "", xdswrites.Difference(was.OnListener(l.Name), is.OnListener(l.Name)))
+		add(l.Name, "", xdswrites.Edit(was.OnPort(l.Name), is.OnPort(l.Name)))
+		add(l.Name, "", xdswrites.Edit(was.OnListener(l.Name), is.OnListener(l.Name)))
 		for _, chain := range l.Chains {
-			add(l.Name, chain.Name, xdswrites.Difference(was.OnChain(l.Name, chain), is.OnChain(l.Name, chain)))
+			add(l.Name, chain.Name, xdswrites.Edit(was.OnChain(l.Name, chain), is.OnChain(l.Name, chain)))
 		}
 	}
 	return out

@@ -76,7 +76,23 @@ func (d *Describer) routePatches(chain *ir.FilterChain, virtualHost string, r *i
 	if d.patches() == nil {
 		return nil
 	}
-	own := d.patchSettings(d.patches().OnRoute(chain.HTTP.RouteConfig, virtualHost, r), "")
+	return slices.Concat(d.hostPatches(chain, virtualHost), d.ownPatches(chain, virtualHost, r))
+}
+
+// hostKey names a route configuration and one of its virtual hosts.
+type hostKey [2]string
+
+// hostPatches has a cache, because a host can have a patch for each of its routes.
+func (d *Describer) hostPatches(chain *ir.FilterChain, virtualHost string) []Setting {
+	key := hostKey{chain.HTTP.RouteConfig, virtualHost}
+	if _, isKnown := d.patchesOfHosts[key]; !isKnown {
+		d.patchesOfHosts[key] = d.patchSettings(d.patches().OnHost(key[0], key[1]), "")
+	}
+	return d.patchesOfHosts[key]
+}
+
+func (d *Describer) ownPatches(chain *ir.FilterChain, virtualHost string, r *ir.Route) []Setting {
+	own := d.patchSettings(d.patches().InRoute(chain.HTTP.RouteConfig, virtualHost, r), "")
 	return append(own, d.clusterPatches(chain, r)...)
 }
 
@@ -119,6 +135,21 @@ func (d *Describer) patchedBy(translator snapshot.Ref) (sections []Section) {
 	return sections
 }
 
+// PatchesOn describes the patches that a request passes. chain and r may be nil.
+func (d *Describer) PatchesOn(listener string, chain *ir.FilterChain, virtualHost string, r *ir.Route) (lines []string) {
+	settings := d.patchSettings(d.patches().Everywhere(), "")
+	if chain != nil {
+		settings = append(settings, d.patchSettings(d.patches().OnConnection(listener, chain), "")...)
+		if chain.HTTP != nil {
+			settings = append(settings, d.routePatches(chain, virtualHost, r)...)
+		}
+	}
+	for _, s := range settings {
+		lines = append(lines, s.Field+": "+s.Value+", from "+s.Source().String())
+	}
+	return lines
+}
+
 func (c *comparer) hasPatches() bool { return c.old.patches() != nil || c.now.patches() != nil }
 
 // patchDifferences compares two partners. The description of a TCP filter chain has its patches already.
@@ -126,7 +157,12 @@ func (c *comparer) patchDifferences(old, now *placement) []difference {
 	if !c.hasPatches() || now.route == nil {
 		return nil
 	}
-	return differences(c.old.routePatches(old.chain, old.virtualHost, old.route), c.now.routePatches(now.chain, now.virtualHost, now.route))
+	hosts := [2]hostKey{{old.table, old.virtualHost}, {now.table, now.virtualHost}}
+	if _, isKnown := c.patchesOfHosts[hosts]; !isKnown {
+		c.patchesOfHosts[hosts] = differences(c.old.hostPatches(old.chain, old.virtualHost), c.now.hostPatches(now.chain, now.virtualHost))
+	}
+	own := differences(c.old.ownPatches(old.chain, old.virtualHost, old.route), c.now.ownPatches(now.chain, now.virtualHost, now.route))
+	return slices.Concat(c.patchesOfHosts[hosts], own)
 }
 
 // compareOwnerlessPatches lists the resources that translators add, as changes of their Translators.

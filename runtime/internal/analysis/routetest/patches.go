@@ -3,8 +3,10 @@ package routetest
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/xdswrites"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
@@ -39,6 +41,28 @@ func (p *Predictor) patchedAtClusters(names ...string) *response {
 		return nil
 	}
 	return &response{unknown: unknownResponse, reason: describePatch(patches[0])}
+}
+
+// maxPatchLines keeps the patches of a large host from hiding the trace.
+const maxPatchLines = 20
+
+func (p *Predictor) patchesOn(t *simulator.Trace) (lines []string) {
+	if p.patched == nil {
+		return nil
+	}
+	describer := plan.New(p.patched)
+	listener, host := cmp.Or(t.Listener, &simulator.Step{}).Name, cmp.Or(t.VirtualHost, &simulator.Step{}).Name
+	for _, o := range t.Outcomes {
+		for _, line := range describer.PatchesOn(listener, p.filterChain(t), host, cmp.Or(o.Matched, o.Preempted)) {
+			if !slices.Contains(lines, line) {
+				lines = append(lines, line)
+			}
+		}
+	}
+	if len(lines) > maxPatchLines {
+		return append(lines[:maxPatchLines], fmt.Sprintf("%d more; explain --object lists all", len(lines)-maxPatchLines))
+	}
+	return lines
 }
 
 func describePatch(p *xdswrites.Patch) string {

@@ -31,6 +31,8 @@ type Predictor struct {
 	// changes are left out on purpose.
 	patches *xdswrites.Index
 	ignored []string
+	// patched is the result if it has any patch, and otherwise nil.
+	patched *translators.Result
 	// ignoresResponseFilters is set for a replay, which does not compare the responses of backends.
 	ignoresResponseFilters bool
 	// unknownLists has the RoutePolicies whose named lists may be in a Policy that the input lacks.
@@ -45,6 +47,9 @@ func NewPredictor(r *translators.Result, gaps []input.Gap) *Predictor {
 	patches := xdswrites.NewIndex(r)
 	p.patches = patches.Select((*xdswrites.Patch).Undecides)
 	p.ignored = patches.Ignored()
+	if patches != nil {
+		p.patched = r
+	}
 	p.unknownLists = map[snapshot.Ref]bool{}
 	for _, d := range r.Diagnostics {
 		if problem.IsIgnoredLists(d.Code) && d.Related.Kind != "" {

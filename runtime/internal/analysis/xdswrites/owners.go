@@ -1,6 +1,7 @@
 package xdswrites
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"encoding/json"
@@ -120,6 +121,40 @@ func Locate(w *translators.Written) (host, route string) {
 // reordersRequests reports whether a patch of a virtual host is in its list of routes.
 func (p *Patch) reordersRequests() bool { return p.steps[p.depth].is("routes") }
 
+// selectsByName reports whether a patch adds or changes a wildcard domain, or changes which filter chain a connection gets.
+func (p *Patch) selectsByName() bool {
+	switch p.owner.kind {
+	case ofTable:
+		changesDomains := p.steps[0].is("virtualHosts") && (len(p.steps) <= 2 || p.steps[2].is("domains"))
+		addsExactNames := p.inserts() && !bytes.Contains(p.After, []byte("*"))
+		return changesDomains && !addsExactNames
+	case ofListener:
+		changesChains := p.steps[0].is("filterChains") && (len(p.steps) <= 2 || p.steps[2].is("filterChainMatch"))
+		return changesChains || p.steps[0].is("defaultFilterChain")
+	}
+	return false
+}
+
+// namesOf returns a digest of the domains of a route configuration, or of the server names of a listener.
+func (x *Index) namesOf(o owner) string {
+	if x.matchDigests[o] != "" {
+		return x.matchDigests[o]
+	}
+	var names []string
+	if o.kind == ofTable {
+		for _, host := range ir.Find(x.program.RouteConfigs, o.resource).VirtualHosts {
+			names = append(names, host.Domains...)
+		}
+	} else {
+		for _, chain := range ir.Find(x.program.Listeners, o.resource).Chains {
+			names = append(names, chain.Match.ServerNames...)
+		}
+	}
+	slices.Sort(names)
+	x.matchDigests[o] = fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(names, " "))))
+	return x.matchDigests[o]
+}
+
 func (x *Index) virtualHost(host owner) *ir.VirtualHost {
 	return ir.Find(ir.Find(x.program.RouteConfigs, host.resource).VirtualHosts, host.part)
 }
@@ -133,7 +168,7 @@ func (x *Index) matchesOf(host owner) string {
 			matches = append(matches, r.Match)
 		}
 		text, _ := json.Marshal(matches) // The IR is plain data.
-		digest = fmt.Sprintf(" among %x", sha256.Sum256(text))
+		digest = fmt.Sprintf("%x", sha256.Sum256(text))
 		x.matchDigests[host] = digest
 	}
 	return digest

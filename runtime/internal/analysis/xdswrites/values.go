@@ -30,7 +30,8 @@ type Value struct {
 // These list fields as "MESSAGE.FIELD".
 var (
 	shownTexts = strings.Fields(`Filter.name HttpFilter.name ListenerFilter.name AccessLog.name TransportSocket.name TypedExtensionConfig.name
-		FilterChain.name VirtualHost.name Route.name HeaderValue.key HeaderMatcher.name TlsParameters.ecdh_curves
+		FilterChain.name VirtualHost.name Route.name VirtualHost.domains FilterChainMatch.server_names
+		RouteMatch.prefix RouteMatch.path RouteMatch.path_separated_prefix HeaderValue.key HeaderMatcher.name TlsParameters.ecdh_curves
 		RouteConfiguration.request_headers_to_remove RouteConfiguration.response_headers_to_remove
 		VirtualHost.request_headers_to_remove VirtualHost.response_headers_to_remove Route.request_headers_to_remove Route.response_headers_to_remove`)
 	backendNames = strings.Fields(`RouteAction.cluster ClusterWeight.name RequestMirrorPolicy.cluster EnvoyGrpc.cluster_name HttpUri.cluster`)

@@ -47,12 +47,26 @@ func (x *Index) OnConnection(listener string, chain *ir.FilterChain) []*Patch {
 
 // OnRoute returns the patches of a virtual host and one of its routes, which may be nil.
 func (x *Index) OnRoute(table, host string, r *ir.Route) []*Patch {
-	patches := x.of(owner{kind: ofHost, resource: table, part: host})
+	return append(x.OnHost(table, host), x.InRoute(table, host, r)...)
+}
+
+// OnHost returns the patches that belong to a whole virtual host.
+func (x *Index) OnHost(table, host string) []*Patch {
+	return x.of(owner{kind: ofHost, resource: table, part: host})
+}
+
+// InRoute is OnRoute without the patches of the virtual host.
+func (x *Index) InRoute(table, host string, r *ir.Route) []*Patch {
 	if x == nil || r == nil {
-		return patches
+		return nil
 	}
 	owners := ownersOfRoute(table, host, r)
-	return append(patches, x.of(owners[:]...)...)
+	return x.of(owners[:]...)
+}
+
+// OnPort returns the patches of a listener that change its address, or replace it.
+func (x *Index) OnPort(listener string) []*Patch {
+	return slices.DeleteFunc(x.Everywhere(), func(p *Patch) bool { return resourceType(p.Written) != ir.TypeListener || p.Name != listener })
 }
 
 // OnClusters returns the patches of clusters and their endpoints.

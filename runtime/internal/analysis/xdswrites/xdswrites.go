@@ -5,6 +5,7 @@
 package xdswrites
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"slices"
@@ -28,6 +29,8 @@ type Patch struct {
 	// Key is equal for the same translator, field and value on two owners. It has hidden values, so it must not be printed.
 	Key string
 
+	// among identifies the routes or names around a patch whose reach depends on them, and is "" for other patches.
+	among  string
 	effect effect
 	steps  []step
 	// depth is the number of steps that lead to the owner.
@@ -44,6 +47,17 @@ func (p *Patch) IsUnlisted() bool { return p.effect == unlisted }
 
 // Undecides reports whether the requests that pass the patch cannot be predicted.
 func (p *Patch) Undecides() bool { return p.IsUnlisted() && !p.isIgnored }
+
+// ChangesRequestHeader reports whether a patch of a route or a virtual host sets or removes a header that a backend can trust.
+func (p *Patch) ChangesRequestHeader() bool {
+	return slices.ContainsFunc(p.steps, func(s step) bool { return s.is("requestHeadersToAdd") || s.is("requestHeadersToRemove") })
+}
+
+// CoversHeaderOf reports whether a patch removes the same header as another, or sets it to any value.
+func (p *Patch) CoversHeaderOf(other *Patch) bool {
+	adds := slices.ContainsFunc(p.steps, func(s step) bool { return s.is("requestHeadersToAdd") })
+	return p.Key == other.Key || adds && p.Field() == other.Field()
+}
 
 func (p *Patch) inserts() bool {
 	return len(p.steps) > 0 && p.steps[len(p.steps)-1].isElement && p.Before == nil && p.After != nil
@@ -68,7 +82,7 @@ type Index struct {
 	program *ir.Program
 	all     []*Patch
 	byOwner map[owner][]*Patch
-	// These cache facts about virtual hosts.
+	// These cache facts about owners.
 	routesInIR   map[owner]map[owner]int
 	matchDigests map[owner]string
 }
@@ -119,9 +133,13 @@ func (x *Index) add(w *translators.Written, prepended map[string]int) {
 		path = append(path, w.Kind, w.Name)
 	}
 	p.Key = fmt.Sprintf("%s %q %t %s", w.Module, path, p.inserts(), canonical(w.After))
-	// A route that is inserted between others, or gets another match, guards other requests after any edit of the matches around it.
-	if p.owner.kind == ofHost && p.reordersRequests() && !isFirst {
-		p.Key += x.matchesOf(p.owner)
+	switch {
+	case p.owner.kind == ofHost && p.reordersRequests() && !isFirst:
+		// A route that is inserted between others, or gets another match, guards other requests after any edit of the matches around it.
+		p.among = x.matchesOf(p.owner)
+	case p.selectsByName():
+		// A new host a.internal.test takes requests from a patch's *.internal.test.
+		p.among = x.namesOf(p.owner)
 	}
 	x.all = append(x.all, p)
 	x.byOwner[p.owner] = append(x.byOwner[p.owner], p)
@@ -192,7 +210,7 @@ func (x *Index) Digest() string {
 	}
 	var lines []string
 	for _, p := range x.all {
-		lines = append(lines, fmt.Sprint(p.owner, p.Key))
+		lines = append(lines, fmt.Sprint(p.owner, p.Key, p.among))
 	}
 	slices.Sort(lines)
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(lines, "\n"))))
@@ -208,8 +226,19 @@ func Difference(old, now []*Patch) *Patch {
 
 // FirstMissing returns a wanted patch that the list lacks, or nil.
 func FirstMissing(wanted, list []*Patch) *Patch {
-	for _, p := range wanted {
-		if !slices.ContainsFunc(list, func(other *Patch) bool { return other.Key == p.Key }) {
+	return firstMissing(wanted, list, func(a, b *Patch) bool { return a.Key == b.Key && a.among == b.among })
+}
+
+// Edit is Difference for the written values alone, whatever requests they affect.
+func Edit(old, now []*Patch) *Patch {
+	isEqual := func(a, b *Patch) bool { return a.Key == b.Key }
+	return cmp.Or(firstMissing(old, now, isEqual), firstMissing(now, old, isEqual))
+}
+
+func firstMissing(wanted, list []*Patch, isEqual func(a, b *Patch) bool) *Patch {
+	for i, p := range wanted {
+		isInPlace := i < len(list) && isEqual(p, list[i]) // A host can have a patch for each of its routes.
+		if !isInPlace && !slices.ContainsFunc(list, func(other *Patch) bool { return isEqual(p, other) }) {
 			return p
 		}
 	}
