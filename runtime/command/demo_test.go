@@ -15,8 +15,6 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-const incidentGuide = "respond-to-an-incident"
-
 // TestReadme follows the README's examples and the guide to incidents in the directory of a running demo.
 func TestReadme(t *testing.T) {
 	testenv.Integration(t)
@@ -37,7 +35,7 @@ func TestReadme(t *testing.T) {
 	if _, out, errs := call(t, "", "check", "--envoy", "none", d.tourDir); strings.Contains(out+errs, "chancery.yaml") {
 		t.Errorf("chancery.yaml counts as another program's: %s%s", out, errs)
 	}
-	shell.Follow(guidetest.Find(t, guidetest.Read(t, guidesDir), incidentGuide))
+	shell.Follow(guidetest.Find(t, guidetest.Read(t, guidesDir), guidetest.IncidentGuide))
 	shell.Follow(guidetest.Find(t, guidetest.Read(t, "../.."), "README"))
 }
 

@@ -105,7 +105,7 @@ func TestReviewVerdicts(t *testing.T) {
 	runReviews(t, reviewedShop, []reviewCase{
 		{name: "removed guard", script: "rm base/office.yaml", exit: exitErrors,
 			want: []string{"Failed: access widens. 1 route compared.\n", "RoutePolicy/default/shop is removed", "Defaults: --gateway-service-template=chancery --discover\n"}},
-		{name: "removed route", script: "rm base/office.yaml base/shop.yaml", want: []string{"removed: HTTPRoute/default/shop (shop.example.com)"}},
+		{name: "removed route", script: "rm base/office.yaml base/shop.yaml", want: []string{"removed HTTPRoute/default/shop (shop.example.com)"}},
 		{name: "narrowed route", script: "sed -i 's,rules: ..,&matches: [{path: {value: /cart}}]\\, ,' base/shop.yaml",
 			want: []string{"1 route can reject requests.", "matches.path: PathPrefix / -> PathPrefix /cart"}},
 		{name: "route for all hosts", script: "sed -i s/hostnames/hostname/ base/shop.yaml", exit: exitErrors, want: []string{"New warnings"}, unwanted: []string{"no longer"}},
@@ -185,7 +185,7 @@ func TestReviewReadsGit(t *testing.T) {
 		{name: "branch behind its base", script: onMain("sed -i s,/24,/28, base/office.yaml") + slowRoute, want: []string{"Passed."}},
 		{name: "export-ignore", base: fileTexts{".gitattributes": "base/office.yaml export-ignore\n"}, script: "git rm -q base/office.yaml; git commit -qm open",
 			exit: exitErrors, want: []string{"RoutePolicy/default/shop is removed"}},
-		{name: "path that the base lacks", script: "cp -r base staging", args: "staging", exit: exitErrors, want: []string{"exposed", "added: HTTPRoute/default/shop"}},
+		{name: "path that the base lacks", script: "cp -r base staging", args: "staging", exit: exitErrors, want: []string{"exposed", "added HTTPRoute/default/shop"}},
 		{name: "path that the working tree lacks", script: "mv base renamed", exit: exitUsage, want: []string{"no such file"}},
 		{name: "path outside", args: "..", exit: exitUsage, want: []string{"is not in the repository"}},
 		{name: "unchanged submodule", script: submodule, want: []string{"Passed."}, unwanted: []string{"Changed routes"}},
@@ -393,7 +393,7 @@ func TestReviewOf300Routes(t *testing.T) {
 		t.Errorf("got %q with %d widenings and %d routes (%v), want failed, 300 and 301", report.Verdict, len(report.Access.Changes), len(report.Routes), err)
 	}
 	comment := runShell(t, "cat comment.md")
-	if len(comment) > 60_000 || !strings.Contains(comment, "removed: HTTPRoute/default/shop") || !strings.Contains(comment, "280 more") {
+	if len(comment) > 60_000 || !strings.Contains(comment, "removed HTTPRoute/default/shop") || !strings.Contains(comment, "280 more") {
 		t.Errorf("want at most 60,000 bytes with the removed route and a count of the rest, got %d:\n%s", len(comment), comment)
 	}
 }

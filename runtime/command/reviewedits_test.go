@@ -89,7 +89,7 @@ func TestReviewIgnoresHealthProbesOnOtherGateways(t *testing.T) {
 	ingress := fileTexts{"base/old.yaml": nginxIngress("old", "/", "server-snippet: 'access_by_lua_file a;'")}
 	probe := []string{"/ambassador/"}
 	runReviews(t, fileTexts{"base/gateway.yaml": own}, []reviewCase{
-		{name: "redirect", base: other, change: redirect, want: []string{"added: HTTPRoute/default/old"}, unwanted: probe},
+		{name: "redirect", base: other, change: redirect, want: []string{"added HTTPRoute/default/old"}, unwanted: probe},
 		{name: "backend", base: other, change: fileTexts{"base/shop.yaml": reviewedShop["base/shop.yaml"]}, exit: exitErrors, unwanted: probe},
 		{name: "partly compared route", base: other, change: ingress, exit: exitErrors, unwanted: probe},
 	})

@@ -58,7 +58,7 @@ func TestReviewSeparatesOverlays(t *testing.T) {
 		{name: "accepted unlisted route", change: fileTexts{"shop/prod/blog.yaml": blog}, args: "--allow-unchecked shop/prod/blog.yaml"},
 		{name: "unused Component", change: fileTexts{"a/kustomization.yaml": fleet["office/kustomization.yaml"], "a/policy.yaml": guard}, exit: exitUsage},
 		{name: "new environment", script: "cp -r shop/prod shop/test", exit: exitErrors, want: []string{"exposed", "failed: test\n"}},
-		{name: "removed environment", script: "rm -r shop/dev", want: []string{"removed: HTTPRoute/default/shop"}},
+		{name: "removed environment", script: "rm -r shop/dev", want: []string{"removed HTTPRoute/default/shop"}},
 		{name: "manifest in place of all overlays", script: "mv shop/base/route.yaml .; rm -r shop", exit: exitErrors, want: []string{"weakened"}},
 		{name: "guarded manifest in place of all overlays", script: "mv shop/base/route.yaml shop/prod/office.yaml .; rm -r shop", unwanted: []string{"removed"}},
 		{name: "shared manifest", script: "sed -i 's/port: [0-9]*/port: 8123/' platform/gateway.yaml", exit: exitErrors, want: []string{"failed: dev, prod\n"}},

@@ -26,7 +26,7 @@ func TestReviewExplainsSettings(t *testing.T) {
 		{name: "comment", change: lockOut, args: "base --format markdown", want: []string{"### Changed settings\n```text\ncan reject requests: HTTPRoute/default/shop (", line}},
 		{name: "JSON", change: lockOut, args: "base --format json", want: []string{`"field": "ipDeny"`, `"mayReject": true`, `"position": "base/all.yaml:5"`, `"change": "changed"`}},
 		{name: "source in the base", base: lockOut, script: "rm base/all.yaml", exit: exitErrors, want: []string{"was from RoutePolicy/edge/all spec.ipDeny (base/all.yaml:5)\n"}},
-		{name: "some of the changes", change: fileTexts{"base/all.yaml": gatewayPolicy("timeouts: {request: 5s}, grpcWeb: true")}, want: []string{"2 routes can reject requests."}},
+		{name: "some of the changes", change: fileTexts{"base/all.yaml": gatewayPolicy("timeouts: {request: 5s}, grpcWeb: true")}, want: []string{"1 route can reject requests."}},
 		{name: "changed mutation", base: mutation("9s"), change: mutation("8s"), args: "base --policies rules", want: []string{"timeouts.request: 9s -> 8s"}},
 	})
 }

@@ -32,8 +32,8 @@ func TestTutorials(t *testing.T) {
 	t.Parallel()
 	testenv.Integration(t)
 	guides := slices.DeleteFunc(guidetest.Read(t, guidesDir), (*guidetest.Guide).NeedsCluster)
-	guides = slices.DeleteFunc(guides, (*guidetest.Guide).SyncsRepository)                               // TestGitOpsGuides follows these.
-	guides = slices.DeleteFunc(guides, func(g *guidetest.Guide) bool { return g.Name == incidentGuide }) // TestReadme follows it.
+	guides = slices.DeleteFunc(guides, (*guidetest.Guide).SyncsRepository) // TestGitOpsGuides follows these.
+	guides = slices.DeleteFunc(guides, (*guidetest.Guide).NeedsDemo)       // TestReadme follows it.
 	runsAsPrerequisite := map[*guidetest.Guide]bool{}
 	for _, guide := range guides {
 		for _, name := range guide.Needs {

@@ -15,12 +15,15 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// routePatch is a Translator whose rules have the route r, at the path at, for each route of shop.test that meets the condition.
-func routePatch(condition, rules string) string {
+func patchOf(kind, rules string) string {
 	return fmt.Sprintf(`{apiVersion: chancery.dev/v1alpha1, kind: Translator, metadata: {name: patch, namespace: default},
  spec: {grant: {namespaces: ["*"], writes: [{kind: %s}]}, source: {rego: %q}}}
-`, xdsRoutes, `package chancery.translate.patch
-selected contains sprintf("/virtualHosts/%d/routes/%d", [i, j]) if {
+`, kind, "package chancery.translate.patch\n"+rules)
+}
+
+// routePatch is a Translator whose set "selected" has the path of each route r of shop.test that meets the condition.
+func routePatch(condition, rules string) string {
+	return patchOf(xdsRoutes, `selected contains sprintf("/virtualHosts/%d/routes/%d", [i, j]) if {
 	"shop.test" in input.object.virtualHosts[i].domains
 	r := input.object.virtualHosts[i].routes[j]
 	r.route
@@ -197,13 +200,13 @@ func TestNewRouteCannotEscapeOrGainAPatch(t *testing.T) {
 	for name, c := range map[string]struct{ translator, added string }{
 		"it gains a rewrite":       {routePatch(`startswith(r.name, "shop/public-")`, set("route/prefixRewrite", `"/internal"`)), newPath},
 		"it keeps a forged header": {routePatch(`startswith(r.name, "shop/web-")`, set("requestHeadersToRemove/-", `"x-user"`)), newPath},
-		"its host is more specific": {routePatch("true", `mutate contains {"op": "set", "path": "/virtualHosts/-", "value": {"name": "internal",
-			"domains": ["*.internal.test"], "routes": [{"match": {"prefix": "/"}, "directResponse": {"status": 403}}]}}`), routeOnHost("new", "a.internal.test", forward)},
+		"its host is more specific": {patchOf(xdsRoutes, `mutate contains {"op": "set", "path": "/virtualHosts/-", "value": {"name": "internal",
+			"domains": ["*.internal.b.test"], "routes": [{"match": {"prefix": "/"}, "directResponse": {"status": 403}}]}}`), routeOnHost("new", "a.internal.b.test", forward)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			site := func(more ...string) string {
-				return join(append(more, shopGateway(8080), shopService("web", 9, "http"), shopRules([]shopRule{{"web", "/a", "web"}}), routeOnHost("all", "'*.test'", forward))...)
+				return join(append(more, shopGateway(8080), shopService("web", 9, "http"), shopRules([]shopRule{{"web", "/a", "web"}}), routeOnHost("all", "'*.b.test'", forward))...)
 			}
 			control := committed(t, site())
 			control.write("in/site.yaml", site(c.added))
@@ -218,7 +221,7 @@ func TestNewRouteCannotEscapeOrGainAPatch(t *testing.T) {
 func TestDiffListsTheListenerThatAPatchMoves(t *testing.T) {
 	t.Parallel()
 	site := join(shopGateway(8080), shopService("web", 9, "http"), shopRules([]shopRule{{"web", "/", "web"}}))
-	mover := strings.Replace(routePatch("true", `mutate contains {"op": "set", "path": "/address/socketAddress/portValue", "value": 8081}`), xdsRoutes, xdsListener, 1)
+	mover := patchOf(xdsListener, `mutate contains {"op": "set", "path": "/address/socketAddress/portValue", "value": 8081}`)
 	repo := committed(t, site)
 	repo.write("moved.yaml", join(site, mover))
 	repo.expect("diff in moved.yaml", 0, "8080 -> 8081", "a patch of translator default/patch changes")

@@ -22,7 +22,7 @@ var editsManifests = regexp.MustCompile(`^(sed -i|rm |mv |echo ).*manifests/|^sh
 func Examples(t *testing.T, docs string) (examples []Example) {
 	guides := Read(t, filepath.Join(docs, "guides"))
 	for _, page := range slices.Concat(guides, Read(t, filepath.Join(docs, "reference"))) {
-		if page.NeedsCluster() {
+		if page.NeedsCluster() || page.NeedsDemo() {
 			continue
 		}
 		s := NewShell(t, guides, nil)

@@ -110,6 +110,12 @@ func (g *Guide) NeedsCluster() bool { return g.Name == Install || slices.Contain
 // SyncsRepository reports whether the guide starts from the repository of its own page, and prepares it for a GitOps tool.
 func (g *Guide) SyncsRepository() bool { return slices.Contains(g.Needs, g.Name) }
 
+// IncidentGuide is the name of the guide that edits the manifests of the README's demo.
+const IncidentGuide = "respond-to-an-incident"
+
+// NeedsDemo reports whether the guide runs in the README's demo.
+func (g *Guide) NeedsDemo() bool { return g.Name == IncidentGuide }
+
 // File returns the first version of a file that the guide writes.
 func (g *Guide) File(t testing.TB, name string) string {
 	t.Helper()
