@@ -41,7 +41,7 @@ func TestSplitListenerNamesAManagerWithoutSubscriptions(t *testing.T) {
 	l := newSplitListener(whole)
 	var got listenerv3.Listener
 	decodeResource(t, l.resource, &got)
-	if len(l.managers) != 1 || len(got.FilterChains) != 2 || l.resource.Version == whole.Version {
+	if len(l.managers) != 1 || len(got.FilterChains) != 1 || l.resource.Version == whole.Version {
 		t.Fatalf("version %s has %d managers and %d chains", l.resource.Version, len(l.managers), len(got.FilterChains))
 	}
 	name := got.FilterChains[0].Filters[0].Name
@@ -53,9 +53,7 @@ func TestSplitListenerNamesAManagerWithoutSubscriptions(t *testing.T) {
 	}
 
 	want := siteHost{}.chain(t, "shop")
-	var subscription *hcm.HttpFilter
 	editManager(t, want, func(m *hcm.HttpConnectionManager) {
-		subscription = m.HttpFilters[0]
 		m.HttpFilters[0] = httpFilter(t, routeResponseFilter, &customresponse.CustomResponse{})
 		m.HttpFilters[0].Disabled = true
 		if extension.Name != name || !proto.Equal(&sent, m) {
@@ -67,11 +65,6 @@ func TestSplitListenerNamesAManagerWithoutSubscriptions(t *testing.T) {
 	if !proto.Equal(got.FilterChains[0], want) {
 		t.Errorf("the chain is %v", got.FilterChains[0])
 	}
-	editManager(t, got.FilterChains[1], func(m *hcm.HttpConnectionManager) {
-		if !proto.Equal(m.HttpFilters[0], subscription) || len(m.GetRouteConfig().GetVirtualHosts()) > 0 {
-			t.Errorf("the chain that keeps the subscription has %v", m)
-		}
-	})
 }
 
 func TestChainsThatKeepTheirManagers(t *testing.T) {

@@ -39,6 +39,8 @@ type siteHost struct {
 	edition int
 	// Either guard responds with 403.
 	chainGuard, routeGuard bool
+	// A clear-text chain keeps its manager, and so subscribes to routeResponseFilter.
+	clearText bool
 	// Envoy rejects an invalid manager.
 	invalid bool
 }
@@ -65,11 +67,15 @@ func (h siteHost) chain(t *testing.T, name string) *listenerv3.FilterChain {
 	security := &tlsv3.DownstreamTlsContext{CommonTlsContext: &tlsv3.CommonTlsContext{
 		TlsCertificateSdsSecretConfigs: []*tlsv3.SdsSecretConfig{{Name: "certificate", SdsConfig: ads()}},
 	}}
-	return &listenerv3.FilterChain{
+	chain := &listenerv3.FilterChain{
 		Name: name, FilterChainMatch: &listenerv3.FilterChainMatch{ServerNames: []string{name}},
 		Filters:         []*listenerv3.Filter{{Name: "hcm", ConfigType: &listenerv3.Filter_TypedConfig{TypedConfig: anyOf(t, config)}}},
 		TransportSocket: &core.TransportSocket{Name: "tls", ConfigType: &core.TransportSocket_TypedConfig{TypedConfig: anyOf(t, security)}},
 	}
+	if h.clearText {
+		chain.TransportSocket = nil
+	}
+	return chain
 }
 
 func (h siteHost) routes(t *testing.T, name string) *ir.Resource {
@@ -149,8 +155,10 @@ func (s *managerSite) restart() {
 }
 
 func (s *managerSite) publish() uint64 {
-	resources := []*ir.Resource{s.certificate, s.filter, httpsListener(s.t, "https", s.tlsPort, s.hosts)}
-	for name, h := range s.hosts {
+	hosts := maps.Clone(s.hosts)
+	hosts["clear"] = siteHost{clearText: true}
+	resources := []*ir.Resource{s.certificate, s.filter, httpsListener(s.t, "https", s.tlsPort, hosts)}
+	for name, h := range hosts {
 		resources = append(resources, h.routes(s.t, name))
 	}
 	return s.server.Publish(setOf(resources...))

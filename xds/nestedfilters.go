@@ -20,23 +20,12 @@ const routeResponseFilter = ir.FilterCustomResponse + ".route"
 
 const (
 	customResponseType = "type.googleapis.com/envoy.extensions.filters.http.custom_response.v3.CustomResponse"
-	routerType         = "type.googleapis.com/envoy.extensions.filters.http.router.v3.Router"
 	// compositeActionType is the action of the composite filter, which can load a filter through ECDS.
 	compositeActionType = ".ExecuteFilterAction"
-	// subscriberName is the name of subscriberChain, and a server name that no host has.
-	subscriberName = "chancery.invalid"
 )
 
-// Field numbers (Envoy docs: ExecuteFilterAction, HttpConnectionManager, FilterChain and FilterChainMatch). An HttpFilter has the
-// numbers of a network filter.
-const (
-	fieldDynamicConfig protowire.Number = 2
-	fieldStatPrefix    protowire.Number = 2
-	fieldInlineRoutes  protowire.Number = 4
-	fieldChainMatch    protowire.Number = 1
-	fieldChainName     protowire.Number = 7
-	fieldServerNames   protowire.Number = 11
-)
+// fieldDynamicConfig is a field of ExecuteFilterAction. The fields of an HttpFilter have the numbers of a network filter's.
+const fieldDynamicConfig protowire.Number = 2
 
 func isRouteResponseSubscription(filter []byte) bool {
 	return string(protofield.First(filter, fieldName)) == routeResponseFilter && protofield.First(filter, fieldConfigDiscovery) != nil
@@ -67,33 +56,6 @@ func withFixedRouteResponses(config []byte) []byte {
 				fixed = append(fixed, f.Raw...)
 			}
 		}
-		return appendBytes(fixed, fieldFilterConfig, packAs(customResponseType, nil))
+		return appendBytes(fixed, fieldFilterConfig, appendBytes(nil, fieldAnyType, []byte(customResponseType)))
 	})
-}
-
-// subscriberChain returns a filter chain without routes that subscribes to routeResponseFilter as a packed manager does, or nil if
-// that does not. After a rollback, the whole listener would otherwise wait for the filter while its managers are already removed.
-func subscriberChain(config []byte) []byte {
-	original := unpack(config, httpManagerType)
-	filters := protofield.Values(original, fieldHTTPFilters)
-	i := slices.IndexFunc(filters, isRouteResponseSubscription)
-	if i < 0 {
-		return nil
-	}
-	router := appendBytes(appendName(nil, "router"), fieldFilterConfig, packAs(routerType, nil))
-	manager := appendBytes(nil, fieldStatPrefix, protofield.First(original, fieldStatPrefix)) // Another would add statistics.
-	manager = appendBytes(manager, fieldInlineRoutes, nil)
-	manager = appendBytes(manager, fieldHTTPFilters, filters[i])
-	manager = appendBytes(manager, fieldHTTPFilters, router)
-	packed := packAs(string(protofield.First(config, fieldAnyType)), manager)
-
-	chain := appendBytes(nil, fieldChainName, []byte(subscriberName))
-	chain = appendBytes(chain, fieldChainMatch, appendBytes(nil, fieldServerNames, []byte(subscriberName)))
-	return appendBytes(chain, fieldNetworkFilters, appendBytes(appendName(nil, subscriberName), fieldFilterConfig, packed))
-}
-
-// packAs returns an encoded Any.
-func packAs(typeURL string, message []byte) []byte {
-	packed := appendBytes(nil, fieldAnyType, []byte(typeURL))
-	return appendBytes(packed, fieldAnyValue, message)
 }

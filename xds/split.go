@@ -64,15 +64,11 @@ func isManagerName(name string) bool { return strings.HasPrefix(name, managerPre
 // as Envoy requires.
 func newSplitListener(listener *ir.Resource) *splitListener {
 	managers := map[string]*manager{}
-	var subscriber []byte
 	value := editTLSFilters(listener.Value, func(filter []byte) []byte {
 		config := protofield.First(filter, fieldFilterConfig)
 		content := unpack(config, httpManagerType)
 		if content == nil || hasOtherSubscription(content) {
 			return filter
-		}
-		if subscriber == nil {
-			subscriber = subscriberChain(config)
 		}
 		hash := sha256.Sum256(config)
 		name := managerPrefix + hex.EncodeToString(hash[:16])
@@ -83,9 +79,6 @@ func newSplitListener(listener *ir.Resource) *splitListener {
 	})
 	if len(managers) == 0 {
 		return &splitListener{resource: listener}
-	}
-	if subscriber != nil {
-		value = appendBytes(value, fieldChains, subscriber)
 	}
 	out := *listener
 	out.Value = value

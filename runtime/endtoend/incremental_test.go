@@ -48,6 +48,17 @@ func (s *incrementalSite) add(name string) {
 	testenv.Eventually(s.t, name+" is served", func() bool { return p.once() == "" })
 }
 
+// addErrorPage waits until a new route has an error page. Only a whole listener gets the filter for it through ECDS.
+func (s *incrementalSite) addErrorPage() {
+	s.t.Helper()
+	s.chancery.write("page.yaml", object("Mapping", "page", fmt.Sprintf(`hostname: a.test, prefix: /flaky, rewrite: "", service: "127.0.0.1:%d", `+
+		`error_response_overrides: [{on_status_code: 503, body: {text_format: sorry, content_type: text/x-page}}]`, newBackend(s.t, "page", nil).port)))
+	testenv.Eventually(s.t, "the error page is served", func() bool {
+		a, err := sendRequest(s.t, "GET", fmt.Sprintf("https://127.0.0.1:%d/flaky", s.port), "a.test", nil)
+		return err == nil && a.header.Get("Content-Type") == "text/x-page"
+	})
+}
+
 func (s *incrementalSite) isSplit() bool {
 	return strings.Contains(s.serving.envoy("/config_dump?resource=dynamic_listeners&mask=active_state"), `"hcm/`)
 }
@@ -94,6 +105,7 @@ func TestIncrementalListenersSurviveARestartAndARollback(t *testing.T) {
 
 			s.chancery.killAndRestart(0)
 			s.add("restarted")
+			s.addErrorPage()
 			testenv.Same(t, "listener updates, including the new host's", s.serving.stat("listener_manager.listener_modified"), 1)
 
 			s.chancery.kill()

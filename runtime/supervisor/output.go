@@ -52,10 +52,6 @@ var levels = map[string]slog.Level{
 	"warning": slog.LevelWarn, "error": slog.LevelError, "critical": slog.LevelError,
 }
 
-// customResponseWarning is in Envoy's warning that this filter is work in progress. With --incremental-listeners, Envoy repeats it
-// for every certificate, even if no route uses the filter.
-const customResponseWarning = "custom_response/v3/custom_response.proto' marked as work-in-progress"
-
 // logLine logs one line. A line that is not in logFormat, such as a crash report or a loader message, is logged as an
 // error.
 func logLine(log *slog.Logger, line string) {
@@ -72,8 +68,5 @@ func logLine(log *slog.Logger, line string) {
 		return
 	}
 	logger, message, _ := strings.Cut(rest, "\t")
-	if at == slog.LevelWarn && strings.Contains(message, customResponseWarning) {
-		at = slog.LevelDebug
-	}
 	log.Log(context.Background(), at, message, "process", "envoy", "logger", logger)
 }

@@ -419,13 +419,3 @@ func TestAdoptedEnvoyThatExitsIsReplaced(t *testing.T) {
 	_ = left.Wait()
 	testenv.Eventually(t, "a child replaces it", func() bool { return s.Status().PID != 0 && Alive(t.Context(), address) })
 }
-
-func TestOnlyTheWarningAboutErrorPagesIsLowered(t *testing.T) {
-	for file, want := range map[string]int{"custom_response/v3/custom_response.proto": 0, "geoip/v3/geoip.proto": 1} {
-		var out log
-		logLine(out.logger(), "warning\tmisc\tproto file \\'envoy/extensions/filters/http/"+file+"\\' marked as work-in-progress.")
-		if got := strings.Count(out.String(), "level=WARN"); got != want {
-			t.Errorf("%s causes %d warnings, want %d", file, got, want)
-		}
-	}
-}
