@@ -81,8 +81,19 @@ func newManagerDelivery(st *stream) *managerDelivery {
 	}
 }
 
-// isBusy reports whether the next listeners must wait. m may be nil.
-func (m *managerDelivery) isBusy() bool { return m != nil && m.pending != nil }
+// delays reports whether the stream's responses of a type must wait. m may be nil.
+func (m *managerDelivery) delays(typeURL string) bool {
+	switch {
+	case m == nil:
+		return false
+	case typeURL == ir.TypeListener:
+		return m.pending != nil
+	case typeURL == ir.TypeRouteConfig:
+		// Envoy subscribes to the routes of each manager in a request of its own. One response for all of them costs less.
+		return m.batch != nil
+	}
+	return false
+}
 
 // sendListeners sends a response with its listeners split, and withholds its answer.
 func (m *managerDelivery) sendListeners(r *reply) error {

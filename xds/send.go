@@ -70,7 +70,7 @@ func (st *stream) send(sub *subscription, now time.Time) error {
 		st.wakeAt(st.resumeDeadline)
 		return nil
 	}
-	if sub.typeURL == ir.TypeListener && st.managers.isBusy() {
+	if st.managers.delays(sub.typeURL) {
 		return nil
 	}
 	if until := sub.congested(); now.Before(until) {
