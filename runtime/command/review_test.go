@@ -393,7 +393,7 @@ func TestReviewOf300Routes(t *testing.T) {
 		t.Errorf("got %q with %d widenings and %d routes (%v), want failed, 300 and 301", report.Verdict, len(report.Access.Changes), len(report.Routes), err)
 	}
 	comment := runShell(t, "cat comment.md")
-	if len(comment) > 60_000 || !strings.Contains(comment, "removed HTTPRoute/default/shop") || !strings.Contains(comment, "280 more") {
+	if len(comment) > 60_000 || !strings.Contains(comment, "removed HTTPRoute/default/shop") || !strings.Contains(comment, "281 more") {
 		t.Errorf("want at most 60,000 bytes with the removed route and a count of the rest, got %d:\n%s", len(comment), comment)
 	}
 }
