@@ -156,7 +156,7 @@ func decodeNode(i abi.Item, original node, origins []ir.Origin, kept bool) (node
 				r.Defaults = old.Defaults
 				r.Sources = old.Sources
 				r.RestoreReason(old)
-				wasmroutes.RestoreOptional(r, old)
+				wasmroutes.RestoreMarks(r, old)
 				if reflect.DeepEqual(old, r) {
 					v.Routes[k] = old
 				}
@@ -181,6 +181,7 @@ func decodeNode(i abi.Item, original node, origins []ir.Origin, kept bool) (node
 				c.Origins = origins
 			} else {
 				c.Origins = old.Origins
+				c.Sources = old.Sources
 				if hasHTTPSettings(c) && hasHTTPSettings(old) {
 					c.HTTP.Settings.Sources = old.HTTP.Settings.Sources
 				}
@@ -197,6 +198,7 @@ func decodeNode(i abi.Item, original node, origins []ir.Origin, kept bool) (node
 		}
 		if original.cluster != nil {
 			origins, c.TrafficDefaults = original.cluster.Origins, original.cluster.TrafficDefaults
+			c.Sources = original.cluster.Sources
 		}
 		c.Origins = origins
 		return node{cluster: c}, nil

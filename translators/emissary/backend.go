@@ -114,6 +114,8 @@ type Backend struct {
 	UDP bool
 	// ExternalName, if set, is the DNS name or IP address to use instead of endpoints. The endpoint request is then empty.
 	ExternalName string
+	// Sources becomes that of the cluster.
+	Sources *ir.Sources
 }
 
 // Backend builds the cluster for a backend of an object of any API, with the global defaults applied.
@@ -121,6 +123,7 @@ func (f *FrontEnd) Backend(o *snapshot.Object, b Backend, v *snapshot.View) (*ir
 	l := &translation{f: f, o: o, v: v, set: f.module(v)}
 	c := l.newCluster(b.TLS, b.HTTP2)
 	c.Namespace, c.Service = b.Namespace, b.Service
+	c.Sources = b.Sources
 	c.TrafficDefaults = o.Kind == "HTTPRoute" || o.Kind == "GRPCRoute"
 	var request ir.EndpointRequest
 	if b.ExternalName == "" {
@@ -169,7 +172,10 @@ func (f *FrontEnd) ApplyRouteDefaults(o *snapshot.Object, out *ir.Fragments, v *
 		(&translation{f: f, o: o, v: v, set: s, out: &ir.Fragments{}}).applyRouteDefaults(out)
 	}
 	for _, fragment := range out.Routes {
-		fragment.Route.Sources = s.sources.of(fragment.Route, out.Clusters, ownFieldsOf(o, fragment.Route))
+		r := fragment.Route
+		own := ownFieldsOf(o, r)
+		own.labelDomain = s.labelDomain
+		r.Sources = r.Sources.Above(s.sources.of(r, out.Clusters, own))
 	}
 }
 

@@ -218,6 +218,8 @@ func (r defaultsReader) readBackends() {
 			r.invalid("ipFamilies", formatValue(families)+" has an unknown IP family", "list IPv4, IPv6 or both")
 		} else if len(families) > 0 {
 			r.s.ipv4, r.s.ipv6 = slices.Contains(families, "IPv4"), slices.Contains(families, "IPv6")
+			source := r.s.defaultsSource("backend.ipFamilies", "backends.ipFamilies")
+			r.s.sources.settings = append(r.s.sources.settings, globalSetting{source, func(r inheritor) bool { return !r.ipFamilies }})
 		}
 	}
 	limits := ir.CircuitBreaker{MaxConnections: r.backendLimit("maxConnections"), MaxRequests: r.backendLimit("maxRequests")}

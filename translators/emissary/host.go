@@ -188,6 +188,7 @@ func (l *translation) terminateTLS(h *ir.HostFragment, spec *api.HostSpec, secre
 		return
 	}
 	h.TLS = tls
+	h.Sources = t.sources()
 }
 
 // checkContext reports whether the Host can use the TLSContext. It closes the Host if the two name different Secrets.

@@ -218,8 +218,11 @@ func (l *translation) applyTLSModule(h *ir.HostFragment) {
 		l.close(h, codeHostContext, "", err.Error())
 	case h.Synthesized:
 		h.TLS, h.Insecure = tls, ir.InsecureRedirect
+		h.Sources = h.Sources.With(ir.Source{Field: "tls", Object: m.object.Ref})
 	case h.TLS != nil:
 		h.TLS.Validation, h.TLS.RequireClientCertificate = tls.Validation, true
+		h.Sources = h.Sources.With(ir.Source{Field: "tls.caCertificateRefs", Object: m.object.Ref},
+			ir.Source{Field: "tls.requireClientCertificate", Object: m.object.Ref})
 	case h.Closed == "":
 		l.close(h, codeGuardClosed, "", m.object.Ref.String()+" requires client certificates, but the host does not terminate TLS")
 	}

@@ -48,7 +48,7 @@ func (l *translation) mapping(spec *api.MappingSpec) {
 		r.CORS = l.set.cors
 	}
 	l.routeAuth(r, spec)
-	l.routeLabels(r, spec)
+	labelDomain := l.routeLabels(r, spec)
 	l.routeErrorResponses(r, spec)
 	l.warnIgnoredFields(spec)
 	if l.failed {
@@ -61,6 +61,8 @@ func (l *translation) mapping(spec *api.MappingSpec) {
 	}
 	r.Sources = l.set.sources.of(r, l.out.Clusters, ownFields{
 		timeout: spec.Timeout != nil, retry: spec.RetryPolicy != nil, balancer: spec.LoadBalancer != nil, resolver: spec.Resolver != "",
+		ipFamilies: spec.EnableIPv4 != nil || spec.EnableIPv6 != nil, statsName: spec.StatsName != "", linkerd: spec.AddLinkerdHeaders != nil,
+		labelDomain: labelDomain,
 	})
 	if l.derived != nil {
 		l.derive(frag)

@@ -62,17 +62,17 @@ func (l *translation) rateLimitDomain(spec *api.RateLimitServiceSpec) string {
 
 // routeLabels builds rate limit descriptors from the Mapping's labels for the RateLimitService's domain. Each descriptor
 // starts with the default labels of the Module resource. A Mapping without labels gets only the default labels of the
-// default domain.
-func (l *translation) routeLabels(r *ir.Route, spec *api.MappingSpec) {
+// default domain. It returns the RateLimitService's domain, or "".
+func (l *translation) routeLabels(r *ir.Route, spec *api.MappingSpec) string {
 	if len(spec.Labels) == 0 && len(l.set.labels) == 0 {
-		return
+		return ""
 	}
 	o := l.f.activeObject(l.v, api.KindRateLimitService)
 	if o == nil {
 		if len(spec.Labels) > 0 {
 			l.report(snapshot.Info, codeMappingLabels, "spec.labels", "labels have no effect without a RateLimitService", "")
 		}
-		return
+		return ""
 	}
 	domain := l.rateLimitDomain(o.Spec.(*api.RateLimitServiceSpec))
 	defaults := l.set.labels[domain]
@@ -114,6 +114,7 @@ func (l *translation) routeLabels(r *ir.Route, spec *api.MappingSpec) {
 	if len(out) > 0 {
 		setFilter(r, ir.FilterRateLimit, &ir.RateLimitRoute{Descriptors: out})
 	}
+	return domain
 }
 
 func allOptional(actions []ir.RateLimitAction) bool {

@@ -1,6 +1,7 @@
 package emissary
 
 import (
+	"fmt"
 	"slices"
 	"sync"
 
@@ -37,7 +38,11 @@ type inheritor struct {
 }
 
 // ownFields are the settings of a route's object that cannot be told from inherited values after translation.
-type ownFields struct{ timeout, retry, balancer, resolver bool }
+type ownFields struct {
+	timeout, retry, balancer, resolver, ipFamilies, statsName, linkerd bool
+	// labelDomain selects the default labels that start the route's rate limit descriptors.
+	labelDomain string
+}
 
 var noForward, noCluster = &ir.Forward{}, &ir.Cluster{}
 
@@ -86,6 +91,7 @@ func (s *settings) recordSources(module map[string]any) {
 	if s.object == nil {
 		return
 	}
+	s.recordListenerSources(module)
 	add := func(isSet bool, field, key string, isUsedBy func(inheritor) bool) {
 		if isSet {
 			s.sources.settings = append(s.sources.settings, globalSetting{s.moduleSource(field, key), isUsedBy})
@@ -110,6 +116,23 @@ func (s *settings) recordSources(module map[string]any) {
 	})
 	add(s.keepalive != nil, "backend.tcpKeepalive", "keepalive", func(r inheritor) bool { return r.cluster.Keepalive == s.keepalive })
 	add(s.outliers != nil, "outlierDetection", "outlier_detection", func(r inheritor) bool { return r.cluster.OutlierDetection == s.outliers })
+	add(s.clusterLifetime != nil, "backend.maxConnectionLifetime", "cluster_max_connection_lifetime_ms", func(r inheritor) bool {
+		return r.cluster.MaxConnectionMillis == s.clusterLifetime
+	})
+	add(s.headerCase != nil, "backend.headerCase", "header_case_overrides", func(inheritor) bool { return true })
+	add(s.statsName != "", "backend.statsName", "defaults", func(r inheritor) bool { return !r.statsName })
+	for _, key := range []string{"enable_ipv4", "enable_ipv6"} {
+		add(module[key] != nil, "backend.ipFamilies", key, func(r inheritor) bool { return !r.ipFamilies })
+	}
+	for _, operation := range []string{"add", "set"} {
+		add(s.linkerd, "requestHeaders."+operation+"."+linkerdHeader, "add_linkerd_headers", func(r inheritor) bool { return !r.linkerd })
+	}
+	for _, domain := range sortedKeys(s.labels) {
+		for i := range s.labels[domain] {
+			key := fmt.Sprintf("default_labels.%s.defaults[%d]", domain, i)
+			add(true, ir.DefaultLabelField(i), key, func(r inheritor) bool { return r.labelDomain == domain })
+		}
+	}
 
 	addHeaders := func(setting string, global ir.HeaderChanges, of func(inheritor) ir.HeaderChanges) {
 		for i, field := range global.Fields(setting) {
@@ -125,6 +148,43 @@ func (s *settings) recordSources(module map[string]any) {
 		func(r inheritor) ir.HeaderChanges { return r.RequestHeaders })
 	addHeaders("responseHeaders", ir.HeaderChanges{Add: s.add.response, Remove: s.remove.response},
 		func(r inheritor) ir.HeaderChanges { return r.ResponseHeaders })
+}
+
+// listenerKeys has the keys of the Module resource for the settings of listeners. The last record of a setting takes precedence.
+var listenerKeys = []struct{ field, key string }{
+	{"accessLog.path", "envoy_log_path"},
+	{"accessLog.typedJson", "envoy_log_type"},
+	{"accessLog.fields", "envoy_log_type"},
+	{"accessLog.fields", "envoy_log_format"},
+	{"accessLog.nestedFields", "envoy_log_format"},
+	{"accessLog.format", "envoy_log_format"},
+	{"allowChunkedLength", "allow_chunked_length"},
+	{"bufferLimit", "buffer_limit_bytes"},
+	{"envoyHeaders", "suppress_envoy_headers"},
+	{"forwardClientCertDetails", "forward_client_cert_details"},
+	{"headerCaseOverrides", "header_case_overrides"},
+	{"headersWithUnderscoresAction", "headers_with_underscores_action"},
+	{"http10", "enable_http10"},
+	{"idleTimeout", "listener_idle_timeout_ms"},
+	{"keepRequestId", "preserve_external_request_id"},
+	{"maxRequestHeadersKb", "max_request_headers_kb"},
+	{"mergeSlashes", "merge_slashes"},
+	{"properCase", "proper_case"},
+	{"rejectEscapedSlashes", "reject_requests_with_escaped_slashes"},
+	{"serverName", "server_name"},
+	{"setCurrentClientCertDetails", "set_current_client_cert_details"},
+	{"stripMatchingHostPort", "strip_matching_host_port"},
+	{"trustedProxies.header", "client_address_header"},
+	{"trustedProxies.ranges", "trusted_proxies"},
+	{"useRemoteAddress", "use_remote_address"},
+}
+
+func (s *settings) recordListenerSources(module map[string]any) {
+	for _, row := range listenerKeys {
+		if module[row.key] != nil {
+			s.http.Sources = s.http.Sources.With(s.moduleSource(row.field, row.key))
+		}
+	}
 }
 
 func (s *settings) moduleSource(field, key string) ir.Source {
@@ -158,9 +218,10 @@ func (s *settings) recordBreakerSources(module map[string]any) {
 	}
 }
 
-// ownFieldsOf returns the settings of the Gateway API rule that a route comes from. Such a route never has a resolver.
+// ownFieldsOf returns the settings of the Gateway API rule that a route comes from. Such a route never has a resolver or
+// the default stats_name.
 func ownFieldsOf(o *snapshot.Object, r *ir.Route) ownFields {
-	own := ownFields{resolver: true}
+	own := ownFields{resolver: true, statsName: true}
 	if spec, ok := o.Spec.(*gw.HTTPRouteSpec); ok && r.Rule > 0 && int(r.Rule) <= len(spec.Rules) {
 		rule := &spec.Rules[r.Rule-1]
 		own.timeout = rule.Timeouts != nil && *rule.Timeouts != gw.HTTPRouteTimeouts{}

@@ -18,6 +18,8 @@ type tlsSettings struct {
 	namespacing bool
 	// file is the name of the IR Secret for certificates in files: "Kind/namespace/name" of the object.
 	file string
+	// source has the object with the settings, and the path of the field that encloses them.
+	source ir.Source
 
 	secret                      string
 	certFile, keyFile, caFile   string
@@ -38,6 +40,7 @@ func (l *translation) contextSettings(o *snapshot.Object, s *api.TLSContextSpec)
 	}
 	return tlsSettings{
 		namespace: o.Namespace, namespacing: namespacing, file: irname.FileSecret("TLSContext", o.Namespace, o.Name),
+		source: ir.Source{Object: o.Ref, At: "spec"},
 		secret: s.Secret, certFile: s.CertChainFile, keyFile: s.PrivateKeyFile, caFile: s.CACertChainFile,
 		caSecret: s.CASecret, crlSecret: s.CRLSecret, alpn: s.ALPNProtocols, required: s.CertRequired,
 		minVersion: s.MinTLSVersion, maxVersion: s.MaxTLSVersion, sni: s.SNI, ciphers: s.CipherSuites, curves: s.ECDHCurves,
@@ -47,10 +50,30 @@ func (l *translation) contextSettings(o *snapshot.Object, s *api.TLSContextSpec)
 func (l *translation) inlineSettings(s *api.TLSConfig) tlsSettings {
 	return tlsSettings{
 		namespace: l.o.Namespace, namespacing: l.set.secretNamespacing, file: irname.FileSecret("Host", l.o.Namespace, l.o.Name),
+		source:   ir.Source{Object: l.o.Ref, At: "spec.tls"},
 		certFile: s.CertChainFile, keyFile: s.PrivateKeyFile, caFile: s.CACertChainFile,
 		caSecret: s.CASecret, crlSecret: s.CRLSecret, alpn: s.ALPNProtocols, required: s.CertRequired,
 		minVersion: s.MinTLSVersion, maxVersion: s.MaxTLSVersion, sni: s.SNI, ciphers: s.CipherSuites, curves: s.ECDHCurves,
 	}
+}
+
+// sources locates the settings that apply to clients.
+func (t *tlsSettings) sources() *ir.Sources {
+	var records []ir.Source
+	add := func(isSet bool, field, key string) {
+		if isSet {
+			records = append(records, ir.Source{Field: "tls." + field, Object: t.source.Object, At: t.source.At + "." + key})
+		}
+	}
+	add(t.caFile != "", "caCertificateRefs", "cacert_chain_file")
+	add(t.caSecret != "", "caCertificateRefs", "ca_secret")
+	add(t.required != nil, "requireClientCertificate", "cert_required")
+	add(t.minVersion != "", "minVersion", "min_tls_version")
+	add(t.maxVersion != "", "maxVersion", "max_tls_version")
+	add(t.ciphers != nil, "cipherSuites", "cipher_suites")
+	add(t.curves != nil, "curves", "ecdh_curves")
+	add(t.alpn != "", "alpn", "alpn_protocols")
+	return (*ir.Sources)(nil).With(records...)
 }
 
 // tlsError is a secretError with the field that caused it.

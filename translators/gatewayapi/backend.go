@@ -61,16 +61,21 @@ func (t *translation) connection(gateway *snapshot.Object, path string, to snaps
 	if port == nil {
 		return nil
 	}
-	var tls *ir.UpstreamTLS
+	b := &emissary.Backend{
+		Namespace:    service.Namespace,
+		Service:      service.Name,
+		Port:         uint32(port.Port),
+		ExternalName: serviceport.ExternalName(service),
+		HTTP2:        proto == protocolGRPC,
+		UDP:          proto == protocolUDP,
+	}
 	if proto != protocolTLS && proto != protocolUDP { // passthrough traffic is not wrapped in TLS again
-		var closed bool
-		tls, closed = t.backendTLS(gateway, path, to, service, port)
-		if closed {
+		if closed := t.backendTLS(gateway, path, to, service, port, b); closed {
 			return nil
 		}
 	}
 	isHTTP := proto == protocolHTTP || proto == protocolGRPC
-	if isHTTP && tls == nil && serviceport.TLS(port) {
+	if isHTTP && b.TLS == nil && serviceport.TLS(port) {
 		help := "create a BackendTLSPolicy for the " + to.Kind
 		message := fmt.Sprintf("port %d of %s %s/%s has appProtocol %s, but no BackendTLSPolicy",
 			port.Port, to.Kind, to.Namespace, to.Name, port.AppProtocol)
@@ -83,16 +88,11 @@ func (t *translation) connection(gateway *snapshot.Object, path string, to snaps
 	if message, help := serviceport.IgnoredEndpoints(t.view, service); message != "" && !isExternalName(service) {
 		t.warn(codeBackend, path, message, help)
 	}
-	declaresHTTP2 := proto == protocolHTTP && serviceport.HTTP2(port)
-	return &emissary.Backend{
-		Namespace:    service.Namespace,
-		Service:      service.Name,
-		Port:         uint32(port.Port),
-		ExternalName: serviceport.ExternalName(service),
-		TLS:          tls,
-		HTTP2:        proto == protocolGRPC || declaresHTTP2,
-		UDP:          proto == protocolUDP,
+	if proto == protocolHTTP && serviceport.HTTP2(port) {
+		b.HTTP2 = true
+		b.Sources = b.Sources.With(ir.Source{Field: "backend.httpVersion", Object: service.Ref, At: "spec.ports"})
 	}
+	return b
 }
 
 // rejectBackend reports an unusable backend, and fails the route's ResolvedRefs condition.

@@ -66,6 +66,10 @@ type clientSettings struct {
 	byListener                 map[gw.SectionName]*clientSettings
 	// written has the names of the settings that are present. A port inherits those of its Gateway, and a listener none.
 	written []string
+	// writtenAt also has the inherited settings, which come first.
+	writtenAt []writtenSetting
+	// configMap has the settings. It can be a generated one.
+	configMap ir.Origin
 	// failed has the names of the settings that are invalid or not applied. Ports and listeners inherit them.
 	failed []string
 	errors []settingError
@@ -106,6 +110,7 @@ func readClientSettings(gateway *snapshot.Object, v *snapshot.View) (c clientSet
 		c.err = fmt.Errorf("the ConfigMap %s/%s was not found", gateway.Namespace, ref.Name)
 	default:
 		c.source = source
+		c.configMap = source.Ref
 		config := source.Spec.(*snapshot.ConfigMap)
 		// A draft with a key such as client.yml would serve nothing, and so make every previous version count as more open.
 		if _, hasFile := config.Data[api.KeyClientSettings]; !hasFile && config.Previous != nil {
@@ -250,6 +255,7 @@ func (t *translation) applyClientSettings(g *gatewayPlan, p *listenerPlan, f *ir
 	port.markTranslated(f)
 	f.Settings, f.WrittenSettings, f.HealthPath = port.PortSettings, port.written, port.healthPath
 	f.FailedSettings = c.failed
+	f.Sources = c.sources()
 	f.LacksDefaultProxies = g.defaultsTrustProxy && !proxies.HasSetting(slices.Concat(port.written, port.failed))
 	if c != port {
 		f.Overrides, f.OverriddenSettings = c.Normalization, c.written

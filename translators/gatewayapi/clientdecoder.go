@@ -105,6 +105,7 @@ func (d *clientDecoder) decode(c *clientSettings, scope settingScope, path strin
 	// In this order, proxyProtocol takes precedence over http3, and minTLSVersion over maxTLSVersion.
 	names := sortedKeys(values)
 	slices.Reverse(names)
+	known := len(c.written)
 	// Some values are valid only after others, such as trustedProxies after the "trustedHops: 0" of a port.
 	for before := 0; before != len(names); {
 		before = len(names)
@@ -129,6 +130,9 @@ func (d *clientDecoder) decode(c *clientSettings, scope settingScope, path strin
 		}
 		d.errors = append(d.errors, e)
 		d.fail(c, name)
+	}
+	for _, name := range c.written[known:] {
+		c.writtenAt = append(slices.Clip(c.writtenAt), writtenSetting{scope: path, name: name})
 	}
 }
 

@@ -23,6 +23,9 @@ type filterEffect struct {
 	mirrors           []ir.Mirror
 	cors              *ir.CORS
 	features          []*ir.Feature
+	// located has the paths of the filters, except for those of mirrors, which mirrorPaths has.
+	located     []ir.Source
+	mirrorPaths []string
 	// rejected is set if a filter cannot be applied. Requests then get status 500, because they must not bypass the filter.
 	rejected bool
 }
@@ -101,19 +104,29 @@ func (t *translation) filter(gateway *snapshot.Object, path string, f *gw.HTTPRo
 	switch f.Type {
 	case gw.HTTPRouteFilterRequestHeaderModifier:
 		e.request = t.headerChanges(path+".requestHeaderModifier", f.RequestHeaderModifier, e)
+		e.locateHeaders("requestHeaders", path+".requestHeaderModifier", e.request)
 	case gw.HTTPRouteFilterResponseHeaderModifier:
 		at := path + ".responseHeaderModifier"
 		e.response = t.headerChanges(at, f.ResponseHeaderModifier, e)
+		e.locateHeaders("responseHeaders", at, e.response)
 		if changesHeader(e.response, "server") {
 			t.ignored(at, "Envoy overwrites the Server header of every response", "set serverName in defaults.yaml of the ConfigMap chancery-defaults")
 		}
 	case gw.HTTPRouteFilterRequestRedirect:
 		e.redirect = f.RequestRedirect
+		e.locate("requestRedirect", path+".requestRedirect")
 		if why := checkRedirect(e.redirect); why != "" {
 			reject(codeValue, ".requestRedirect", why, "use scheme http or https, and statusCode 301, 302, 303, 307 or 308")
 		}
 	case gw.HTTPRouteFilterURLRewrite:
 		e.rewrite = f.URLRewrite
+		if e.rewrite.Hostname != nil {
+			e.locate("urlRewrite.hostname", path+".urlRewrite.hostname")
+		}
+		if e.rewrite.Path != nil {
+			e.locate("urlRewrite.path", path+".urlRewrite.path")
+			e.locate("rewrite", path+".urlRewrite.path")
+		}
 		if why := checkModifier(e.rewrite.Path); why != "" {
 			reject(codeValue, ".urlRewrite.path", why, "")
 		}
@@ -129,6 +142,7 @@ func (t *translation) filter(gateway *snapshot.Object, path string, f *gw.HTTPRo
 			return
 		}
 		e.cors = t.cors(path+".cors", f.CORS)
+		e.locate("cors", path+".cors")
 	case gw.HTTPRouteFilterExtensionRef:
 		if why := t.extensionRef(path, f.ExtensionRef, e); why != "" {
 			reject(codeUnsupported, ".extensionRef", why, knownFilters(proto))
@@ -205,6 +219,7 @@ func (t *translation) mirror(gateway *snapshot.Object, path string, f *gw.HTTPRe
 		}
 	}
 	e.mirrors = append(e.mirrors, m)
+	e.mirrorPaths = append(e.mirrorPaths, path)
 }
 
 // cors translates a CORS filter.

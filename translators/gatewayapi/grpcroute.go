@@ -49,7 +49,7 @@ func (t *translation) grpcMatches(path string, rule *gw.GRPCRouteRule) []rankedM
 	for i := range rule.Matches {
 		from := &rule.Matches[i]
 		b := &matchBuilder{translation: t, path: fmt.Sprintf("%s.matches[%d]", path, i)}
-		m := rankedMatch{match: ir.Match{PathKind: ir.PathPrefix, Path: "/"}, rank: grpcRank("", "")}
+		m := rankedMatch{match: ir.Match{PathKind: ir.PathPrefix, Path: "/"}, rank: grpcRank("", ""), index: i}
 		if from.Method != nil {
 			m.match.PathKind, m.match.Path = b.method(from.Method)
 			m.rank = grpcRank(value(from.Method.Service, ""), value(from.Method.Method, ""))

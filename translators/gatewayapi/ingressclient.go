@@ -49,6 +49,7 @@ func ConfigureDefaultListeners(defaults *snapshot.Object, listeners []*ir.Listen
 	case config.Data[api.KeyClientSettings] == "":
 		return c.diagnostics
 	}
+	c.settings.configMap = defaults.Ref
 	c.settings.read(config, nil)
 	c.diagnostics = append(c.diagnostics, emptyClientSettings(defaults)...)
 	for _, e := range c.settings.errors {
@@ -110,6 +111,7 @@ func (c *ingressClient) applies(s *clientSettings, name string, setByModule bool
 	isWritten := slices.Contains(s.written, name)
 	if isWritten && setByModule {
 		c.warn(clientSettingsPath+"."+name, "has no effect: the equivalent key of the Module resource takes precedence")
+		s.writtenAt = slices.DeleteFunc(slices.Clone(s.writtenAt), func(w writtenSetting) bool { return w.name == name })
 	}
 	return isWritten && !setByModule
 }
@@ -150,4 +152,5 @@ func (c *ingressClient) apply(l *ir.ListenerFragment) {
 	if s.limits.idleTimeout != nil && c.applies(s, "idleTimeout", http.IdleTimeoutMillis != nil) {
 		http.IdleTimeoutMillis = new(s.limits.idleTimeout.Milliseconds())
 	}
+	l.Sources = s.sources()
 }

@@ -21,6 +21,8 @@ type rankedMatch struct {
 	rank  rank
 	// prefix is the path that ReplacePrefixMatch replaces. It is nil unless the match has the type PathPrefix.
 	prefix *string
+	// index is the position in the rule's matches.
+	index int
 }
 
 // httpMatches translates the matches of a rule. It omits an invalid match, which no request could satisfy.
@@ -31,6 +33,7 @@ func (t *translation) httpMatches(path string, rule *gw.HTTPRouteRule) []rankedM
 	var out []rankedMatch
 	for i := range rule.Matches {
 		if m := t.httpMatch(fmt.Sprintf("%s.matches[%d]", path, i), &rule.Matches[i]); m != nil {
+			m.index = i
 			out = append(out, *m)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/internal/serviceport"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -67,15 +68,15 @@ func policyTarget(policy *snapshot.Object, target gw.LocalPolicyTargetReferenceW
 	return snapshot.Ref{Group: string(target.Group), Kind: string(target.Kind), Namespace: policy.Namespace, Name: string(target.Name)}
 }
 
-// backendTLS returns the TLS settings for a Service port, or nil for clear text. to is the Service or its source object. If the
+// backendTLS sets the TLS settings for a Service port, unless that uses clear text. to is the Service or its source object. If the
 // settings are unusable, the backend fails closed.
 func (t *translation) backendTLS(gateway *snapshot.Object, path string, to snapshot.Ref, service *snapshot.Object,
-	port *snapshot.ServicePort) (tls *ir.UpstreamTLS, closed bool) {
-	reject := func(o *snapshot.Object, why string) (*ir.UpstreamTLS, bool) {
+	port *snapshot.ServicePort, b *emissary.Backend) (closed bool) {
+	reject := func(o *snapshot.Object, why string) bool {
 		message := fmt.Sprintf("%s %s/%s cannot be used, so its backend receives no requests: %s", o.Kind, o.Namespace, o.Name, why)
 		t.resolved.fail(reasonInvalidBackendTLS, message)
 		t.warn(codePolicy, path, message, "")
-		return nil, true
+		return true
 	}
 	var settings tlsSettings
 	var owner *snapshot.Object
@@ -93,10 +94,16 @@ func (t *translation) backendTLS(gateway *snapshot.Object, path string, to snaps
 		owner, settings.BackendTLSPolicyValidation = policy, policy.Spec.(*gw.BackendTLSPolicySpec).Validation
 	}
 	if owner == nil {
-		return nil, false
+		return false
 	}
+	record := ir.Source{Field: "backend.tls", Object: owner.Ref}
+	if policy != nil {
+		record.At = "spec.validation"
+	}
+	b.Sources = b.Sources.With(record)
 	if settings.InsecureSkipVerify {
-		return t.withClientCertificate(gateway, path, &ir.UpstreamTLS{SNI: string(settings.Hostname)})
+		b.TLS = &ir.UpstreamTLS{SNI: string(settings.Hostname)}
+		return t.addClientCertificate(gateway, path, b)
 	}
 	dryRun := t.frontEnd.newTranslation(owner, t.view) // a policy's own translation reports its errors
 	tls, secret, resolved, accepted := dryRun.policyTLS(&gw.BackendTLSPolicySpec{Validation: settings.BackendTLSPolicyValidation})
@@ -104,14 +111,15 @@ func (t *translation) backendTLS(gateway *snapshot.Object, path string, to snaps
 		return reject(owner, cmp.Or(resolved.message, accepted.message))
 	}
 	t.addSecret(secret)
-	return t.withClientCertificate(gateway, path, tls)
+	b.TLS = tls
+	return t.addClientCertificate(gateway, path, b)
 }
 
-// withClientCertificate adds the Gateway's certificate for backends, if it has one.
-func (t *translation) withClientCertificate(gateway *snapshot.Object, path string, tls *ir.UpstreamTLS) (_ *ir.UpstreamTLS, closed bool) {
+// addClientCertificate adds the Gateway's certificate for backends, if it has one.
+func (t *translation) addClientCertificate(gateway *snapshot.Object, path string, b *emissary.Backend) (closed bool) {
 	spec, ok := gateway.Spec.(*gw.GatewaySpec)
 	if !ok || clientCertificateRef(spec) == nil {
-		return tls, false
+		return false
 	}
 	quiet := *t // the Gateway's own translation reports the diagnostics of its certificate
 	quiet.out = &ir.Fragments{}
@@ -123,11 +131,12 @@ func (t *translation) withClientCertificate(gateway *snapshot.Object, path strin
 		}
 		t.clientCertificateErrors[gateway] = message
 		t.warn(codePolicy, path, message, "")
-		return nil, true
+		return true
 	}
 	t.addSecret(c.Secret)
-	tls.Certificate = c.Secret.Name
-	return tls, false
+	b.TLS.Certificate = c.Secret.Name
+	b.Sources = b.Sources.With(ir.Source{Field: "backend.tls.clientCertificate", Object: gateway.Ref, At: "spec.tls.backend.clientCertificateRef"})
+	return false
 }
 
 // policyTLS translates the TLS settings of a BackendTLSPolicy.

@@ -82,6 +82,7 @@ func (t *translation) routes(r *rule, m *rankedMatch, a *attachment, name string
 	// build makes one route. field is the path for an error in its filters, and withoutClusters its status if it has no clusters.
 	build := func(e *filterEffect, field string, clusters []ir.WeightedCluster, withoutClusters uint32) *ir.Route {
 		route := &ir.Route{Name: name, Match: m.match, Origins: t.origins, CORS: e.cors, Features: e.features}
+		route.Sources = ownSources(r, e, m)
 		pathValid := true
 		switch {
 		case e.rejected:
@@ -192,6 +193,9 @@ func (e *filterEffect) then(b *filterEffect) *filterEffect {
 		rewrite:  rewrite,
 		cors:     cmp.Or(b.cors, e.cors),
 		features: slices.Concat(e.features, b.features),
+		// Later records take precedence, as the backend's filters do.
+		located:     slices.Concat(e.located, b.located),
+		mirrorPaths: slices.Concat(e.mirrorPaths, b.mirrorPaths),
 		// A rule that redirects or is rejected never reaches its backends.
 		redirect: b.redirect,
 		rejected: b.rejected,

@@ -35,6 +35,7 @@ func translatedClientSettings(gateway *snapshot.Object, v *snapshot.View, hasEnv
 	if source == nil {
 		return c
 	}
+	c.configMap = source.Ref
 	c.read(source.Spec.(*snapshot.ConfigMap), gateway)
 	return c
 }

@@ -76,6 +76,8 @@ type Cluster struct {
 	// Module resource).
 	HeaderCase []string `json:"headerCase,omitempty"`
 	Origins    []Origin `json:"origins,omitempty"`
+	// Sources has the settings that belong to the backend, such as a BackendTLSPolicy's. It is not part of the name.
+	Sources *Sources `json:"-"`
 }
 
 // ObservedName returns the name of the cluster in Envoy's statistics and access logs.

@@ -36,6 +36,8 @@ type Feature struct {
 	AwaitedLists string `json:"-"`
 	// OptionalFor names the translator that has added this custom filter, if the route is served without a filter that Envoy rejects.
 	OptionalFor string `json:"-"`
+	// AddedBy names the translator that has added or last edited this custom filter in the phase attach.
+	AddedBy string `json:"-"`
 }
 
 // FeatureConfig is implemented by each configuration field of Feature.

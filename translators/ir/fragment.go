@@ -146,6 +146,8 @@ type ListenerFragment struct {
 	HTTPSRedirect bool      `json:"-"`
 	HTTP3         bool      `json:"-"`
 	TLSParams     TLSParams `json:"-"`
+	// Sources has the client settings of a default listener.
+	Sources *Sources `json:"-"`
 	// Default marks a listener whose Origin is not part of the input.
 	Default bool `json:",omitempty"`
 	// ServeWithoutSNI also serves the other hosts on the TLS connections of the host "*".
@@ -200,6 +202,8 @@ type SectionFragment struct {
 	LogFailedHandshakes bool `json:",omitempty"`
 	// WrittenSettings names the client settings that the Gateway sets, even if to their default values.
 	WrittenSettings []string `json:"-"`
+	// Sources locates the client settings that are in effect.
+	Sources *Sources `json:"-"`
 	// FailedSettings names the client settings that are invalid or not applied.
 	FailedSettings []string `json:"-"`
 	// LacksDefaultProxies is set if the section has no setting for proxies, while the default listeners have one.
@@ -295,6 +299,8 @@ type HostFragment struct {
 	ExceptNames      []string `json:"-"`
 	// KeepsTLSSettings marks an Implied claim that takes only the certificate from an Ingress that lists its name.
 	KeepsTLSSettings bool `json:"-"`
+	// Sources has the TLS settings of a Host resource or its TLSContext.
+	Sources *Sources `json:"-"`
 	// At is the path of the field that makes the claim, for diagnostics. It is empty for a Host resource.
 	At string
 }

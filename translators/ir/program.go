@@ -130,6 +130,8 @@ type FilterChain struct {
 	TCP   *TCPChain      `json:"tcp,omitempty"`
 	// Origins are the objects that need the filter chain, such as Hosts or TCPMappings.
 	Origins []Origin `json:"origins"`
+	// Sources has the client settings of the chain and its listener, and a Host's TLS settings.
+	Sources *Sources `json:"-"`
 }
 
 // RouteOrigins returns the routes of a TCP chain of the listener. They follow the object that opens the port, which may be a
@@ -252,7 +254,7 @@ type HTTPSettings struct {
 	SetCurrentClientCertDetails  []string    `json:"setCurrentClientCertDetails,omitempty"`
 	AccessLogs                   []AccessLog `json:"accessLogs,omitempty"`
 	Origins                      []Origin    `json:"origins,omitempty"`
-	// Sources has the settings that defaults.yaml of the ConfigMap chancery-defaults supplies.
+	// Sources has the settings that the Module resource or defaults.yaml of the ConfigMap chancery-defaults supplies.
 	Sources *Sources `json:"-"`
 	// LenientHTTP1 makes AcceptHTTP10 also accept a request without a Host header.
 	LenientHTTP1 bool `json:"lenientHttp1,omitempty"`

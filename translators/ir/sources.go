@@ -2,6 +2,8 @@ package ir
 
 import (
 	"cmp"
+	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -13,12 +15,14 @@ type Source struct {
 	//   - Circuit breakers are recorded by limit, such as "circuitBreaker.maxRequests".
 	//   - Headers are recorded by entry, with the name in lower case: "requestHeaders.set.x-team", "responseHeaders.add.vary" or
 	//     "requestHeaders.remove.cookie". HeaderChanges.Fields returns those paths.
-	//   - HTTPSettings.Sources has the names of defaults.yaml: "serverName", "envoyHeaders", "keepRequestId" and "http10".
+	//   - The descriptors of a global rate limit are recorded by position; see DescriptorField and DefaultLabelField.
+	//   - Settings that a RoutePolicy lacks, such as those of listeners, have the names that `chancery explain` prints.
 	Field string
-	// Object is a RoutePolicy, the Module resource or the ConfigMap chancery-defaults. For a ceiling, it is the object that sets the
-	// limit. A record without an object cancels earlier ones, because the route's own value replaces theirs. Of never returns it.
+	// Object has the value, as a RoutePolicy or the Module resource does. For a ceiling, it is the object that sets the limit. A
+	// record without an object cancels earlier ones, because the route's own value replaces theirs. Of never returns it.
 	Object Origin
 	// At is the path of the value in Object, such as "spec.retry" or "data.defaults.yaml.backends.maxRequests". It can be empty.
+	// Without an Object, it is a path in the route's own object.
 	At string
 	// Ceiling is the ID of the merge policy that has replaced the value with the limit of Object, or "".
 	Ceiling string
@@ -46,6 +50,17 @@ func (s *Sources) With(records ...Source) *Sources {
 	return &Sources{records: records, earlier: s}
 }
 
+// Above returns the records of base, followed by those of s. It returns s if that already ends in base.
+func (s *Sources) Above(base *Sources) *Sources {
+	switch {
+	case s == nil:
+		return base
+	case base == nil, s == base, s.earlier == base:
+		return s
+	}
+	return &Sources{records: s.records, earlier: s.earlier.Above(base)}
+}
+
 // Of returns the latest record of a field or of a field that encloses it. For example, "retry" is the source of "retry.attempts".
 func (s *Sources) Of(field string) (Source, bool) {
 	for ; s != nil; s = s.earlier {
@@ -57,6 +72,26 @@ func (s *Sources) Of(field string) (Source, bool) {
 	}
 	return Source{}, false
 }
+
+// Own returns the latest record that locates a field in the route's own object. Only a field that can be in several places has
+// one, such as a filter of an HTTPRoute's rule.
+func (s *Sources) Own(field string) (Source, bool) {
+	for ; s != nil; s = s.earlier {
+		for _, record := range slices.Backward(s.records) {
+			isOwn := record.Object == Origin{} && record.At != ""
+			if isOwn && record.covers(field) {
+				return record, true
+			}
+		}
+	}
+	return Source{}, false
+}
+
+// DescriptorField returns the Source.Field of a descriptor of a route's RateLimitRoute. Only those of RoutePolicies have a record.
+func DescriptorField(i int) string { return "globalRateLimit.descriptors[" + strconv.Itoa(i) + "]" }
+
+// DefaultLabelField returns the Source.Field of a default label of the Module resource. It is entry i of the other descriptors.
+func DefaultLabelField(i int) string { return "globalRateLimit.entries[" + strconv.Itoa(i) + "]" }
 
 func (s *Source) covers(field string) bool {
 	rest, hasPrefix := strings.CutPrefix(field, s.Field)

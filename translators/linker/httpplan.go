@@ -134,6 +134,26 @@ func (p *httpPlan) withListenerTLS(host *ir.DownstreamTLS) *ir.DownstreamTLS {
 	return &out
 }
 
+// tlsSources returns the sources of the result of withListenerTLS.
+func (p *httpPlan) tlsSources(h *ir.HostFragment) *ir.Sources {
+	shared := &p.listener.TLSParams
+	sources := h.Sources.Above(p.listener.Sources)
+	if shared.MinVersion > h.TLS.Params.MinVersion {
+		sources = sources.With(recordOf(p.listener.Sources, "tls.minVersion"))
+	}
+	if len(shared.ALPN) > 0 {
+		sources = sources.With(recordOf(p.listener.Sources, "tls.alpn"))
+	}
+	return sources
+}
+
+// recordOf returns the record of a field, or else a record that cancels earlier ones.
+func recordOf(sources *ir.Sources, field string) ir.Source {
+	record, _ := sources.Of(field)
+	record.Field = field
+	return record
+}
+
 // borrowsTLS reports whether a wider host may serve the names of this one over TLS.
 func (t *topology) borrowsTLS(h *ir.HostFragment) bool {
 	return h.TLS == nil && h.Closed == "" && !t.targeted.guarded(h)
@@ -249,7 +269,10 @@ func (p *httpPlan) addChain(name string, m ir.ChainMatch, hosts []*ir.HostFragme
 	http := *p.listener.Chain
 	http.RouteConfig = config
 	http.TLSTerminated = http.TLSTerminated && tls == nil
-	c := &ir.FilterChain{Name: name, Match: m, TLS: tls, HTTP: &http, Origins: slices.Clone(p.out.Origins)}
+	c := &ir.FilterChain{Name: name, Match: m, TLS: tls, HTTP: &http, Origins: slices.Clone(p.out.Origins), Sources: p.listener.Sources}
+	if tls != nil && len(hosts) > 0 {
+		c.Sources = p.tlsSources(hosts[0])
+	}
 	for _, h := range hosts {
 		if h.Origin != nil {
 			c.Origins = append(c.Origins, h.Origin.Ref)

@@ -215,7 +215,10 @@ func httpChainOf(s *ir.SectionFragment) *ir.HTTPChain {
 func (p *sectionPlan) addChain(s *ir.SectionFragment, name string, m ir.ChainMatch, plan *configPlan) *ir.FilterChain {
 	http := httpChainOf(s)
 	http.RouteConfig, http.HealthPath = plan.name, p.healthPath
-	c := &ir.FilterChain{Name: name, Match: m, TLS: s.TLS, HTTP: http, Origins: originsOf(s)}
+	c := &ir.FilterChain{Name: name, Match: m, TLS: s.TLS, HTTP: http, Origins: originsOf(s), Sources: s.Sources}
+	if s.HealthPath != p.healthPath { // Only the owner of the port can set it.
+		c.Sources = c.Sources.With(recordOf(p.settingsOwner.Sources, "healthPath"))
+	}
 	if !s.ReadTLS { // all clear-text sections share the chain
 		c.Origins = slices.Clone(p.out.Origins)
 	}
@@ -270,7 +273,7 @@ func (p *sectionPlan) planTCP(s *ir.SectionFragment, routes []*ir.TCPRouteFragme
 	}
 	p.reportShadowed(s, routes, groups)
 	for sni, f := range groups {
-		c := &ir.FilterChain{Name: "tcp", TLS: s.TLS, Origins: originsOf(s),
+		c := &ir.FilterChain{Name: "tcp", TLS: s.TLS, Origins: originsOf(s), Sources: s.Sources,
 			TCP: &ir.TCPChain{StatPrefix: s.TCPStatPrefix, Clusters: f.Clusters, IdleTimeoutMillis: f.IdleTimeoutMillis, AccessLogs: s.TCPAccessLogs}}
 		if s.Origin != nil {
 			c.TCP.Listener = s.Listener

@@ -84,6 +84,9 @@ func (t *translation) readClusters(in *input, clusters []cluster) (map[string]*r
 		}
 		c.TrafficDefaults = slices.ContainsFunc(t.fragments.Routes, hasDefaults)
 		c.Origins = []ir.Origin{t.source.Ref}
+		if !moved && reflect.DeepEqual(c.TLS, in.Clusters[like].TLS) {
+			c.Sources = t.sourcesOfCluster(in.Clusters[like].Name)
+		}
 		c.Name = emissary.ClusterName(&c.Cluster)
 		r.name, r.needs.Clusters = c.Name, []*ir.Cluster{&c.Cluster}
 		if moved || slices.Contains(t.fragments.ModuleClusters, in.Clusters[like].Name) {

@@ -134,6 +134,7 @@ func (t *translation) addRoutes(in *input) {
 			given := cluster{Cluster: *c}
 			given.Origins = nil
 			given.TrafficDefaults = false // as in the module's output, which is compared with this
+			given.Sources = nil
 			in.Clusters = append(in.Clusters, given)
 		}
 	}

@@ -10,19 +10,27 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// markOptional sets OptionalFor on the custom filters that a module with the failure policy skip has added to a route.
-func markOptional(r, original *ir.Route, module string) {
-	added, keepsAll := matchFeatures(r, original)
-	// An edited feature looks like an added one, but another module may require it. A guard may rely on the filter next to it.
-	if !keepsAll || slices.ContainsFunc(added, affectsAccess) {
+// markCustomFilters sets AddedBy on the custom filters that a module has added to a route. They can be optional if the module has
+// the failure policy skip.
+func markCustomFilters(r, original *ir.Route, module string, mayBeOptional bool) {
+	if !slices.ContainsFunc(r.Features, isCustom) {
 		return
 	}
+	added, keepsAll := matchFeatures(r, original)
+	// An edited feature looks like an added one, but another module may require it. A guard may rely on the filter next to it.
+	isOptional := mayBeOptional && keepsAll && !slices.ContainsFunc(added, affectsAccess)
 	for _, f := range added {
-		if f.Custom != nil {
+		if !isCustom(f) {
+			continue
+		}
+		f.AddedBy = module
+		if isOptional {
 			f.OptionalFor = module
 		}
 	}
 }
+
+func isCustom(f *ir.Feature) bool { return f != nil && f.Custom != nil }
 
 func affectsAccess(f *ir.Feature) bool {
 	traits := f.Traits()
@@ -36,14 +44,14 @@ func (t *translation) addsClientCertificate(out *document) bool {
 	})
 }
 
-// RestoreOptional copies OptionalFor, which JSON omits, to the unchanged features of a route that a module has returned.
-func RestoreOptional(r, original *ir.Route) {
-	if slices.ContainsFunc(original.Features, func(f *ir.Feature) bool { return f.OptionalFor != "" }) {
+// RestoreMarks copies AddedBy and OptionalFor, which JSON omits, to the unchanged features of a route that a module has returned.
+func RestoreMarks(r, original *ir.Route) {
+	if slices.ContainsFunc(original.Features, isCustom) {
 		matchFeatures(r, original)
 	}
 }
 
-// matchFeatures pairs each feature of original with an equal one of r, and copies its OptionalFor. It returns the other features
+// matchFeatures pairs each feature of original with an equal one of r, and copies its marks. It returns the other features
 // of r, and whether r has all those of original.
 func matchFeatures(r, original *ir.Route) (added []*ir.Feature, keepsAll bool) {
 	unpaired := slices.Clone(original.Features)
@@ -53,6 +61,7 @@ func matchFeatures(r, original *ir.Route) (added []*ir.Feature, keepsAll bool) {
 			added = append(added, f)
 			continue
 		}
+		f.AddedBy = unpaired[i].AddedBy
 		f.OptionalFor = unpaired[i].OptionalFor
 		unpaired = slices.Delete(unpaired, i, i+1)
 	}

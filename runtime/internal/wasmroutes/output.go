@@ -62,11 +62,7 @@ func (t *translation) apply(in *input, text []byte) error {
 			continue
 		}
 		for _, r := range replacements {
-			if mayBeOptional {
-				markOptional(r.Route, f.Route, in.module.Name)
-			} else {
-				RestoreOptional(r.Route, f.Route)
-			}
+			markCustomFilters(r.Route, f.Route, in.module.Name, mayBeOptional)
 			t.complete(r.Route, f.Route, in.covering(f.Route), clusters)
 			r.Route.Defaults = f.Route.Defaults
 			if out.Defaults != nil { // A module with its own defaults turns retries off by omitting them.

@@ -6,6 +6,16 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
+// sourcesOfCluster returns the sources of one of the object's clusters, which a module's input lacks.
+func (t *translation) sourcesOfCluster(name string) *ir.Sources {
+	for _, c := range t.fragments.Clusters {
+		if c.Name == name {
+			return c.Sources
+		}
+	}
+	return nil
+}
+
 // replacedSettings returns the records that cancel the sources of the settings that a Wasm module has changed. For example, an
 // annotation can replace the timeout of the Module resource.
 func replacedSettings(r, original *ir.Route) (records []ir.Source) {

@@ -71,6 +71,9 @@ func (p *pass) useBackend(a *attachedRoute, b *backend) string {
 	if last != nil && last.cluster.TrafficDefaults != b.cluster.TrafficDefaults { // The Ingress has changed its class.
 		last = nil
 	}
+	if last != nil && !reflect.DeepEqual(last.cluster.Sources, b.cluster.Sources) { // An equal BackendTLSPolicy has replaced another.
+		last = nil
+	}
 	b = cmp.Or(last, p.backends[name], b)
 	p.backends[name] = b
 	a.backends = append(a.backends, b)

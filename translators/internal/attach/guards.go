@@ -14,6 +14,7 @@ import (
 func (a *attachedRoute) addGuards() {
 	var features []*ir.Feature
 	var descriptors []ir.RateLimitDescriptor
+	var records []ir.Source
 	for i, l := range a.layers {
 		hasNarrowerTarget := slices.ContainsFunc(a.layers[i+1:], func(other layer) bool { return other.RoutePolicy == l.RoutePolicy })
 		if hasNarrowerTarget {
@@ -22,7 +23,11 @@ func (a *attachedRoute) addGuards() {
 		applied, reserved := a.withoutSkipped(l)
 		features = append(features, reserved...)
 		for _, g := range ir.CombineGuards(applied) {
-			descriptors = append(descriptors, g.Descriptors...)
+			for j, d := range g.Descriptors {
+				at := "spec." + ir.DescriptorField(j)
+				records = append(records, ir.Source{Field: ir.DescriptorField(len(descriptors)), Object: l.Origin.Ref, At: at})
+				descriptors = append(descriptors, d)
+			}
 			if g.Feature != nil {
 				features = append(features, l.forTarget(g.Feature))
 			}
@@ -31,6 +36,7 @@ func (a *attachedRoute) addGuards() {
 	a.route.Features = withOwnFeatures(features, a.route.Features)
 	if len(descriptors) > 0 {
 		a.route.Filters = withDescriptors(descriptors, a.route.Filters)
+		a.route.Sources = a.route.Sources.With(records...)
 	}
 }
 

@@ -13,8 +13,8 @@ import (
 // Of is Tagged without a tag.
 func Of(c *ir.Cluster) string { return Tagged(c, "", make([]byte, 0, 512)) }
 
-// Tagged returns a readable prefix followed by a hash of all fields except Name, Origins and TrafficDefaults. The name does not depend
-// on other clusters. buf is a scratch buffer.
+// Tagged returns a readable prefix followed by a hash of all fields except Name, Origins, Sources and TrafficDefaults. The name does
+// not depend on other clusters. buf is a scratch buffer.
 func Tagged(c *ir.Cluster, tag string, buf []byte) string {
 	const readable = 40
 	sum := identity(c, tag, buf)

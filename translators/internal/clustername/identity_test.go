@@ -38,7 +38,7 @@ func TestClusterIdentityIsComplete(t *testing.T) {
 		case reflect.Struct:
 			for i := range v.NumField() {
 				name := v.Type().Field(i).Name
-				isOutside := name == "Name" || name == "Origins" || name == "TrafficDefaults"
+				isOutside := name == "Name" || name == "Origins" || name == "Sources" || name == "TrafficDefaults"
 				if path == "" && isOutside {
 					continue
 				}

@@ -143,6 +143,7 @@ type changeGroup struct {
 
 // groupOf returns the group of a difference, which it creates if necessary.
 func (c *comparer) groupOf(d difference, source Source, isAboutListener bool) *changeGroup {
+	source.isImplied = false
 	source.Asked = "" // Routes that ask for different values still have one ceiling.
 	key := changeKey{field: d.field(), source: source, mayReject: d.mayReject, isAboutListener: isAboutListener}
 	change := Change{Field: key.field, Source: source, MayReject: d.mayReject}
@@ -185,11 +186,21 @@ func (c *comparer) group(key changeKey, change Change) *changeGroup {
 func (c *comparer) groupsOf(differences []difference, isAboutListener bool) (groups []*changeGroup) {
 	for _, d := range differences {
 		source, isOld := d.source()
+		if source.isImplied && c.isUnedited(source.Object) {
+			source = Source{}
+			isOld = false
+		}
 		g := c.groupOf(d, source, isAboutListener)
 		g.change.IsOldSource = isOld
 		groups = append(groups, g)
 	}
 	return groups
+}
+
+// isUnedited compares an object as its author has written it, before any mutation.
+func (c *comparer) isUnedited(ref snapshot.Ref) bool {
+	was, is := c.old.input(ref), c.now.input(ref)
+	return was != nil && is != nil && was.Hash == is.Hash
 }
 
 func (g *changeGroup) add(object snapshot.Ref, match string, hosts ...string) {

@@ -98,7 +98,7 @@ func TestCompareExplainsAnEdit(t *testing.T) {
 			[]string{"removed " + route + " (a.test)", "leaves prefix / to HTTPRoute/default/s",
 				"added HTTPRoute/default/s (a.test)", "takes prefix / from " + route, "timeouts.request: 5s -> 6s, from HTTPRoute/default/s spec.rules[0].timeouts.request"}},
 		"one of two rate limits": {limited("x-a"), limited("x-b"), []string{rejects + atRoot,
-			"globalRateLimit.descriptors[1].entries.header: x-a -> x-b, " + byPolicy + "globalRateLimit"}},
+			"globalRateLimit.descriptors.entries.header: x-a -> x-b, " + byPolicy + "globalRateLimit.descriptors[0].entries[0].header"}},
 		"removed guard with an exemption": {own("externalAuth: {failOpen: true, http: {url: 'https://auth.test'}}"), sampleRoute(""), []string{atRoot,
 			"externalAuth.http.url: https://auth.test -> (unset), was " + byPolicy + "externalAuth.http.url",
 			"externalAuth.http.timeout: 5s -> (unset), was " + byPolicy + "externalAuth.http",

@@ -193,8 +193,8 @@ func (c *comparer) compareReach(ref snapshot.Ref, o *movedObject) {
 	if was == nil || is == nil { // The caller lists added and removed objects.
 		return
 	}
-	var source Source // If the object is unchanged, its Gateway or Host is the cause.
-	if was.Hash != is.Hash {
+	var source Source // If the object is unchanged, its Gateway, its Host or a policy is the cause.
+	if !c.isUnedited(ref) {
 		source = c.now.located(Source{Object: ref})
 	}
 	record := func(d difference) {

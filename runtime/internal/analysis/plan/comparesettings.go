@@ -27,7 +27,7 @@ func differences(old, now []Setting) (all []difference) {
 	pairBy := func(belongTogether func(a, b *Setting) bool) {
 		for j := range now {
 			for i := 0; i < len(old) && partners[j] == nil; i++ {
-				if !isTaken[i] && old[i].Field == now[j].Field && belongTogether(&old[i], &now[j]) {
+				if !isTaken[i] && old[i].correspondsTo(&now[j]) && belongTogether(&old[i], &now[j]) {
 					partners[j] = &old[i]
 					isTaken[i] = true
 				}
@@ -73,8 +73,13 @@ func (d difference) isServerDetail() bool {
 	return strings.HasPrefix(s.Field, s.origin.field+".")
 }
 
+func (s *Setting) correspondsTo(other *Setting) bool {
+	return s.Field == other.Field && s.identity == other.identity
+}
+
+// hasValue is false for a part that adds up, because a second one has an effect.
 func hasValue(description []Setting, s Setting) bool {
-	return slices.ContainsFunc(description, func(other Setting) bool { return other.Field == s.Field && other.SameValue(s) })
+	return s.identity == "" && slices.ContainsFunc(description, func(other Setting) bool { return other.Field == s.Field && other.SameValue(s) })
 }
 
 // source returns the cause of the new value, or that of the old value if no object sets the new one.
@@ -82,11 +87,14 @@ func (d difference) source() (source Source, isOld bool) {
 	if d.now != nil {
 		source = d.now.Source()
 	}
-	if source != (Source{}) || d.old == nil {
-		return source, false
+	isOld = source == Source{} && d.old != nil
+	if isOld {
+		source = d.old.Source()
 	}
-	source = d.old.Source()
-	return source, source != Source{}
+	if source.IsUnknown || source == (Source{}) {
+		return Source{}, false
+	}
+	return source, isOld
 }
 
 func (d difference) added() []string   { return itemsOnlyIn(d.now, d.old) }

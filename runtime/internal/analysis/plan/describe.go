@@ -50,6 +50,7 @@ func (d *Describer) start(origins []ir.Origin) (*collector, place) {
 // Route returns the settings of a route: its match without the hosts, backends, guards and traffic settings.
 func (d *Describer) Route(r *ir.Route) []Setting {
 	c, p := d.start(nil)
+	p.origin.route = r
 	c.match(p.below(field{name: "matches", effect: Match}), &r.Match)
 	if r.Forward != nil {
 		c.backendRefs(p, r.Forward.Clusters, first(r.Origins).Namespace)
@@ -95,9 +96,8 @@ func streamOrigins(l *ir.Listener, chain *ir.FilterChain) []ir.Origin {
 
 // Listener returns the settings of a listener and one of its filter chains, which apply to all routes of that chain.
 func (d *Describer) Listener(l *ir.Listener, chain *ir.FilterChain) []Setting {
-	c, p := d.start(l.Origins)
+	c, p := d.start(nil)
 	c.members(p, l)
-	p = p.from(chain.Origins)
 	c.members(p, chain)
 	if chain.TCP != nil {
 		c.value(p.named("accessLog"), chain.TCP.AccessLogs)
@@ -193,7 +193,11 @@ func (c *collector) routeFeatures(features []*ir.Feature) {
 func (d *Describer) feature(f *ir.Feature) []Setting {
 	c, p := d.start(f.Origins)
 	p.origin.at = f.At
+	p.origin.addedBy = f.AddedBy
 	p.instance = p.origin.object.String() + " " + f.At
+	if f.Custom != nil {
+		p.identity = f.Custom.Name
+	}
 	if awaitsAllClients(f) {
 		list := c.add(p.below(fields["AddressRules.Allow"]), "(no client until a Policy supplies the named lists)")
 		list.Items = []string{} // The first range then only adds clients.

@@ -1,6 +1,19 @@
 package plan
 
-// This file maps settings to the fields that authors write. A cell lists alternatives, and the first matching row applies.
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/translators/ingress"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// This file names the settings that no other object supplies, by the fields that the authors of routes and listeners write.
 
 const (
 	nginxAnnotation = "metadata.annotations.nginx.ingress.kubernetes.io/"
@@ -8,34 +21,33 @@ const (
 )
 
 // routeFields has the fields of a Gateway API rule, of a Mapping's or TCPMapping's spec, of ingress-nginx's annotations and of an
-// Ingress's spec.
+// Ingress's spec. A cell lists alternatives, and the first matching row applies. A rule's filters and further matches have records.
 var routeFields = []struct{ field, rule, mapping, nginx, ingress string }{
 	{field: "matches.share", rule: "backendRefs", mapping: "weight", nginx: "canary-weight"},
-	{field: "matches.headers", rule: "matches.headers", mapping: "headers regex_headers"},
-	{field: "matches.queryParams", rule: "matches.queryParams", mapping: "query_parameters regex_query_parameters"},
-	{field: "matches.method", rule: "matches.method", mapping: "method"},
-	{field: "matches", rule: "matches", mapping: "prefix", ingress: "rules"},
+	{field: "matches.headers", rule: "matches[0].headers", mapping: "headers regex_headers"},
+	{field: "matches.queryParams", rule: "matches[0].queryParams", mapping: "query_parameters regex_query_parameters"},
+	{field: "matches.method", rule: "matches[0].method", mapping: "method"},
+	{field: "matches", rule: "matches[0]", mapping: "prefix", ingress: "rules"},
 	{field: "backendRefs", rule: "backendRefs", mapping: "service", ingress: "rules"},
 	{field: "timeouts.request", rule: "timeouts.request timeouts.backendRequest", mapping: "timeout_ms"},
-	{field: "timeouts.idle", rule: "timeouts.request", mapping: "idle_timeout_ms", nginx: "proxy-read-timeout proxy-send-timeout"},
+	{field: "timeouts.idle", rule: "timeouts.request", mapping: "idle_timeout_ms timeout_ms", nginx: "proxy-read-timeout proxy-send-timeout"},
 	{field: "retry.perTryTimeout", rule: "timeouts.backendRequest", mapping: "retry_policy.per_try_timeout"},
 	{field: "retry.attempts", rule: "retry.attempts retry", mapping: "retry_policy.num_retries retry_policy", nginx: "proxy-next-upstream-tries"},
 	{field: "retry", rule: "retry", mapping: "retry_policy", nginx: "proxy-next-upstream"},
-	{field: "urlRewrite.hostname", rule: "filters.urlRewrite.hostname", mapping: "host_rewrite", nginx: "upstream-vhost"},
+	{field: "urlRewrite.hostname", mapping: "host_rewrite", nginx: "upstream-vhost"},
 	{field: "urlRewrite.hostnameOfBackend", mapping: "auto_host_rewrite"},
-	{field: "urlRewrite", rule: "filters.urlRewrite.path", mapping: "rewrite", nginx: "rewrite-target"},
-	{field: "rewrite", rule: "filters.urlRewrite.path", mapping: "regex_rewrite", nginx: "rewrite-target"},
-	{field: "requestRedirect.statusCode", rule: "filters.requestRedirect", mapping: "redirect_response_code", nginx: nginxRedirect},
-	{field: "requestRedirect.path.replaceFullPath", rule: "filters.requestRedirect", mapping: "path_redirect", nginx: nginxRedirect},
-	{field: "requestRedirect.path.replacePrefixMatch", rule: "filters.requestRedirect", mapping: "prefix_redirect", nginx: nginxRedirect},
-	{field: "requestRedirect.path", rule: "filters.requestRedirect", mapping: "regex_redirect", nginx: nginxRedirect},
-	{field: "requestRedirect", rule: "filters.requestRedirect", mapping: "service", nginx: nginxRedirect},
-	{field: "requestMirror", rule: "filters.requestMirror"},
-	{field: "requestHeaders.remove", rule: "filters.requestHeaderModifier.remove", mapping: "remove_request_headers"},
-	{field: "requestHeaders", rule: "filters.requestHeaderModifier", mapping: "add_request_headers"},
-	{field: "responseHeaders.remove", rule: "filters.responseHeaderModifier.remove", mapping: "remove_response_headers"},
-	{field: "responseHeaders", rule: "filters.responseHeaderModifier", mapping: "add_response_headers"},
-	{field: "cors", rule: "filters.cors", mapping: "cors", nginx: "enable-cors"},
+	{field: "urlRewrite", mapping: "rewrite", nginx: "rewrite-target"},
+	{field: "rewrite", mapping: "regex_rewrite", nginx: "rewrite-target"},
+	{field: "requestRedirect.statusCode", mapping: "redirect_response_code", nginx: nginxRedirect},
+	{field: "requestRedirect.path.replaceFullPath", mapping: "path_redirect", nginx: nginxRedirect},
+	{field: "requestRedirect.path.replacePrefixMatch", mapping: "prefix_redirect", nginx: nginxRedirect},
+	{field: "requestRedirect.path", mapping: "regex_redirect", nginx: nginxRedirect},
+	{field: "requestRedirect", mapping: "service", nginx: nginxRedirect},
+	{field: "requestHeaders.remove", mapping: "remove_request_headers"},
+	{field: "requestHeaders", mapping: "add_request_headers"},
+	{field: "responseHeaders.remove", mapping: "remove_response_headers"},
+	{field: "responseHeaders", mapping: "add_response_headers"},
+	{field: "cors", mapping: "cors", nginx: "enable-cors"},
 	{field: "upgrades", mapping: "allow_upgrade use_websocket"},
 	{field: "priority", mapping: "priority"},
 	{field: "errorPages", mapping: "error_response_overrides bypass_error_response_overrides", nginx: "custom-http-errors"},
@@ -58,17 +70,99 @@ var routeFields = []struct{ field, rule, mapping, nginx, ingress string }{
 	{field: "backend.statsName", mapping: "stats_name"},
 }
 
-// moduleField is a setting of listeners with its keys below spec.config of the Module resource.
-type moduleField struct{ field, keys string }
+// ownField returns the field of a route's object that sets a setting.
+func (d *Describer) ownField(r *ir.Route, field string) (path string, exists bool) {
+	own := first(r.Origins)
+	// The redirect to HTTPS has only the match of its object, and does not record whether that is an Ingress's default backend.
+	isKnownMatch := isBelow(field, "matches") && own.Kind != "Ingress"
+	if r.Own && r.Redirect != nil && !isKnownMatch {
+		return "", false
+	}
+	document := d.document(own)
+	if record, isRecorded := r.Sources.Own(field); isRecorded && field != "matches.share" {
+		if record.Field == "matches" {
+			return longestPath(document, record.At, strings.TrimPrefix(field, "matches")), true
+		}
+		return record.At, true
+	}
+	for _, row := range routeFields {
+		switch {
+		case !isBelow(field, row.field):
+			continue
+		case own.Group == snapshot.EmissaryGroup:
+			return findAny(document, "spec.", row.mapping)
+		case row.ingress != "" && ingress.IsDefaultBackend(r):
+			return findAny(document, "spec.", "defaultBackend backend")
+		case own.Kind == "Ingress" && row.ingress != "":
+			return findAny(document, "spec.", row.ingress)
+		case own.Kind == "Ingress" && d.translatorOf(own) != "":
+			return findAny(document, nginxAnnotation, row.nginx)
+		case r.Rule > 0:
+			return ruleField(document, r, row.rule, field)
+		}
+		break
+	}
+	return "", false
+}
 
-// moduleFields has the settings that can have a value without the Module resource. defaults.yaml has the same names.
-var moduleFields = []moduleField{
-	{"serverName", "server_name"},
-	{"envoyHeaders", "suppress_envoy_headers"},
-	{"keepRequestId", "preserve_external_request_id"},
-	{"http10", "enable_http10"},
-	{"lenientHttp1", ""},
-	{"clients", ""},
-	{"useRemoteAddress", "use_remote_address"},
-	{"accessLog", "envoy_log_format envoy_log_type envoy_log_path"},
+// ruleField returns the field of a route's rule for a setting. keys is the cell of routeFields.
+func ruleField(document any, r *ir.Route, keys, field string) (path string, exists bool) {
+	rule := fmt.Sprintf("spec.rules[%d].", r.Rule-1)
+	path, exists = findAny(document, rule, keys)
+	switch {
+	case !exists:
+	case isBelow(keys, "matches"):
+		path = longestPath(document, rule+"matches[0]", strings.TrimPrefix(field, "matches"))
+	case field == "timeouts.request" && usesBackendRequest(document, rule, r):
+		path = rule + "timeouts.backendRequest"
+	case isBelow(field, keys):
+		path = longestPath(document, path, field[len(keys):])
+	}
+	return path, exists
+}
+
+// longestPath returns a path with as much of the rest as the document has.
+func longestPath(document any, path, rest string) string {
+	path, _ = find(document, path+rest)
+	return path
+}
+
+// usesBackendRequest reports whether a rule's backendRequest is the request timeout, as it is for a route without retries.
+func usesBackendRequest(document any, rule string, r *ir.Route) bool {
+	written, _ := plain.ValueAt(document, rule+"timeouts.backendRequest").(string)
+	timeout, err := time.ParseDuration(written)
+	return err == nil && r.Forward != nil && r.Forward.Retry == nil && r.Forward.TimeoutMillis == timeout.Milliseconds()
+}
+
+// followsFromObject reports whether a route's object determines a setting without a field, as it does the default match.
+func followsFromObject(r *ir.Route, field string) bool {
+	if field == "backend.httpVersion" {
+		return first(r.Origins).Kind == "GRPCRoute"
+	}
+	encloses := func(parent string) bool { return isBelow(field, parent) }
+	return r.Own || slices.ContainsFunc([]string{"matches", "backendRefs", "response"}, encloses)
+}
+
+// listenerOwner returns the object that sets a setting of a listener which has no record. It is zero for a default listener.
+func listenerOwner(o origin) (owner snapshot.Ref, isKnown bool) {
+	port, host := first(o.listener.Origins), first(o.chain.Origins)
+	isOfGateway := port.Group == api.KindGateway.Group
+	if !isOfGateway {
+		host = first(o.chain.RouteOrigins(o.listener))
+	}
+	switch setting, _, _ := strings.Cut(o.field, "."); setting {
+	case "address", "port", "service", "udp", "statPrefix":
+		return port, true
+	case "proxyProtocol", "trustedHops":
+		if !isOfGateway {
+			return port, true
+		}
+	case "serverNames", "transport":
+		return host, true
+	case "tls":
+		if isOfGateway || o.chain.TCP == nil { // A TCPMapping takes the settings of a Host or TLSContext.
+			return host, true
+		}
+	}
+	return snapshot.Ref{}, false
 }

@@ -37,6 +37,8 @@ type Setting struct {
 	// Amount is the number of a setting with the effect Limit. It is +Inf if the value disables the limit.
 	Amount float64
 
+	// identity is set for the parts that add up, such as custom filters. A setting corresponds only to one with the same identity.
+	identity    string
 	unsetAmount float64
 	original    string
 	// replaced is the value that a patch has overwritten, or "".
@@ -84,6 +86,11 @@ type Source struct {
 	By string `json:"by,omitempty"`
 	// Asked is the route's own value, if a ceiling has replaced it.
 	Asked string `json:"asked,omitempty"`
+	// IsUnknown means that the value is no default, but the compiler has no record of its source. The other fields are then empty.
+	IsUnknown bool `json:"isUnknown,omitempty"`
+
+	// isImplied is set if Object only has the route or listener. Another object can cause the value, as a deleted Service does a 500.
+	isImplied bool
 }
 
 // String returns a text such as "RoutePolicy/shop/office spec.ipAllow (office.yaml:6), by policy chancery/lists", or "default".
@@ -107,6 +114,8 @@ func (s Source) Within(object snapshot.Ref) string {
 		return text + ", by " + s.By
 	case s.By != "":
 		return s.By
+	case s.IsUnknown:
+		return "unknown"
 	case s.Object == snapshot.Ref{}:
 		return "default"
 	}

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/system/listset"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
-	"github.com/chancery-gateway/chancery/translators/ingress"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -29,10 +29,13 @@ type origin struct {
 	// The nodes that hold the setting; each can be nil.
 	route   *ir.Route
 	cluster *ir.Cluster
-	global  *ir.HTTPSettings
 	// listener and chain are set for the settings of a listener.
 	listener *ir.Listener
 	chain    *ir.FilterChain
+	// isGlobal is set below ir.HTTPSettings, which has a record for each value that an object sets.
+	isGlobal bool
+	// addedBy is the translator of a custom filter, or "".
+	addedBy string
 	// isDefault is set for a value that the back end or Envoy adds.
 	isDefault bool
 	// translator is set for a patch.
@@ -68,8 +71,8 @@ func isUsual(field, value string) bool { return slices.Contains(usualValues[fiel
 type sourceIndex struct {
 	documents map[*snapshot.Object]any
 	mutations map[snapshot.Ref][]snapshot.Diagnostic
-	// translators has the name of the last translator that wrote an object's routes.
-	translators map[snapshot.Ref]string
+	// translators has the names of the translators that wrote an object's routes.
+	translators map[snapshot.Ref][]string
 	// merges has the name of the policy that merged other objects into an object.
 	merges map[snapshot.Ref]string
 }
@@ -79,7 +82,7 @@ func (d *Describer) index() *sourceIndex {
 	if x.documents != nil {
 		return x
 	}
-	*x = sourceIndex{map[*snapshot.Object]any{}, map[snapshot.Ref][]snapshot.Diagnostic{}, map[snapshot.Ref]string{}, map[snapshot.Ref]string{}}
+	*x = sourceIndex{map[*snapshot.Object]any{}, map[snapshot.Ref][]snapshot.Diagnostic{}, map[snapshot.Ref][]string{}, map[snapshot.Ref]string{}}
 	for _, diagnostic := range d.result.Diagnostics {
 		switch {
 		case diagnostic.Code == nil:
@@ -94,10 +97,27 @@ func (d *Describer) index() *sourceIndex {
 			continue
 		}
 		for _, ref := range written.Objects {
-			x.translators[ref] = "translator " + written.Module
+			x.translators[ref] = listset.Union(x.translators[ref], written.Module)
 		}
 	}
 	return x
+}
+
+// translatorOf returns a text such as "translator nginx", or "". No record says which of several has written a field.
+func (d *Describer) translatorOf(ref snapshot.Ref) string {
+	names := d.index().translators[ref]
+	if len(names) == 0 {
+		return ""
+	}
+	return "translator " + strings.Join(names, " or ")
+}
+
+// mergedBy names the merge policy that may have taken a setting of the route's object from another object, or returns "".
+func (d *Describer) mergedBy(own snapshot.Ref, field string) string {
+	if isBelow(field, "matches") || isBelow(field, "backendRefs") {
+		return ""
+	}
+	return d.index().merges[own]
 }
 
 // object returns the version of an object that the front ends have read, or nil.
@@ -111,6 +131,14 @@ func (d *Describer) object(ref snapshot.Ref) *snapshot.Object {
 		}
 	}
 	return nil
+}
+
+// input is like object, but prefers the version before admission.
+func (d *Describer) input(ref snapshot.Ref) *snapshot.Object {
+	if d.result.Snapshot == nil {
+		return d.object(ref)
+	}
+	return cmp.Or(d.result.Snapshot.Get(ref.GroupKind(), ref.Namespace, ref.Name), d.object(ref))
 }
 
 // document returns the decoded JSON of an object, or nil.
@@ -132,29 +160,57 @@ func (d *Describer) sourceOf(s Setting) Source {
 	if s.origin.translator != "" {
 		return d.patchSource(s.origin.translator)
 	}
-	if source, exists := d.clientSource(s.origin); exists {
-		return d.located(source)
-	}
-	if source, exists := d.backendTLSSource(s.origin); exists {
-		return d.located(source)
+	if record, isRecorded := s.origin.backendRecord(); isRecorded {
+		return d.located(Source{Object: record.Object, Field: record.At})
 	}
 	var source Source
 	switch o := s.origin; {
-	case o.global != nil:
-		source = d.globalSource(o)
+	case o.chain != nil && o.object == snapshot.Ref{}:
+		source = listenerSource(s)
 	case o.hasCeiling(), o.isMirrorFilter():
 		source = d.routeSource(s)
 	case o.at != "":
 		source = d.featureSource(o)
 	case o.route == nil && isUsual(o.field, s.Value):
 	case isBelow(o.field, "customFilter") && o.object != snapshot.Ref{}:
-		source = Source{Object: o.object, By: d.index().translators[o.object]}
+		source = Source{Object: o.object, By: d.translatorOfFilter(o)}
 	case o.object != snapshot.Ref{}:
 		source = Source{Object: o.object}
 	case o.route != nil:
 		source = d.routeSource(s)
 	}
 	return d.located(source)
+}
+
+// backendRecord returns the source of a setting that belongs to the backend. It takes precedence over a RoutePolicy.
+func (o origin) backendRecord() (ir.Source, bool) {
+	if o.cluster == nil {
+		return ir.Source{}, false
+	}
+	return o.cluster.Sources.Of(cmp.Or(o.serverField, o.field))
+}
+
+func (d *Describer) translatorOfFilter(o origin) string {
+	if o.addedBy != "" {
+		return "translator " + o.addedBy
+	}
+	return d.translatorOf(o.object)
+}
+
+func listenerSource(s Setting) Source {
+	o := s.origin
+	record, isRecorded := o.chain.Sources.Of(o.field)
+	if http := o.chain.HTTP; !isRecorded && http != nil && http.Settings != nil {
+		record, isRecorded = http.Settings.Sources.Of(o.field)
+	}
+	switch {
+	case isRecorded:
+		return Source{Object: record.Object, Field: record.At}
+	case o.isGlobal, isUsual(o.field, s.Value):
+		return Source{}
+	}
+	owner, isKnown := listenerOwner(o)
+	return Source{Object: owner, IsUnknown: !isKnown, isImplied: owner != snapshot.Ref{}}
 }
 
 // located adds the position of a source's field, and the policy that has set that field.
@@ -172,7 +228,7 @@ func (d *Describer) located(source Source) Source {
 		o = written
 		source.Object = o.Ref
 		source.Field = ""
-		source.By = cmp.Or(source.By, d.index().translators[o.Ref])
+		source.By = cmp.Or(source.By, d.translatorOf(o.Ref))
 	}
 	at := snapshot.Diagnostic{Path: source.Field}
 	manifest.Resolve(o.Source, &at)
@@ -195,7 +251,7 @@ func (d *Describer) featureSource(o origin) Source {
 	document := d.document(o.object)
 	if path, exists := find(document, o.at); !exists && strings.HasPrefix(path, "metadata") {
 		// A translator's default names the annotation that would replace it.
-		return Source{By: strings.TrimSuffix("default of "+d.index().translators[o.object], " of ")}
+		return Source{By: strings.TrimSuffix("default of "+d.translatorOf(o.object), " of ")}
 	}
 	return Source{Object: o.object, Field: refined(document, o.at, o.field)}
 }
@@ -208,26 +264,6 @@ func refined(document any, at, field string) string {
 		return path
 	}
 	return at
-}
-
-// globalSource returns the source of a listener's setting that the Module resource or chancery-defaults can set.
-func (d *Describer) globalSource(o origin) Source {
-	module := first(o.global.Origins)
-	i := slices.IndexFunc(moduleFields, func(row moduleField) bool { return isBelow(o.field, row.field) })
-	if i < 0 {
-		return Source{Object: module}
-	}
-	if path, exists := findAny(d.document(module), "spec.config.", moduleFields[i].keys); exists {
-		return Source{Object: module, Field: path}
-	}
-	// Each record names the active ConfigMap, whether or not that has the record's key.
-	for _, row := range moduleFields {
-		record, isRecorded := o.global.Sources.Of(row.field)
-		if key := moduleFields[i].field; isRecorded && d.settingsFile(record.Object, api.KeyDefaults)[key] != nil {
-			return Source{Object: record.Object, Field: "data." + api.KeyDefaults + "." + key}
-		}
-	}
-	return Source{}
 }
 
 // hasCeiling reports whether a merge policy or a Tenant has replaced the value, which can be that of a feature, such as a body limit.
@@ -259,19 +295,35 @@ func (d *Describer) routeSource(s Setting) Source {
 		}
 		return source
 	}
-	if source, exists := d.defaultLabelSource(s); exists {
-		return source
-	}
 	if path, exists := d.ownField(o.route, o.field); exists {
 		return Source{Object: own, Field: path, By: d.mergedBy(own, o.field)}
 	}
-	if source, exists := d.policySource(o.route, o.field, s.Value); exists {
+	if source, exists := d.policyResponseSource(o.route, o.field); exists {
 		return source
 	}
-	if isUsual(o.field, s.Value) {
+	by := cmp.Or(d.translatorOf(own), d.mergedBy(own, o.field))
+	switch {
+	case isUsual(o.field, s.Value):
 		return Source{}
+	case o.field == "matches.share": // A route without a weight gets what the others leave.
+		return Source{IsUnknown: true}
+	case by != "", followsFromObject(o.route, o.field):
+		return Source{Object: own, By: by, isImplied: by == ""}
 	}
-	return Source{Object: own, By: cmp.Or(d.index().translators[own], d.mergedBy(own, o.field))}
+	return Source{IsUnknown: true}
+}
+
+// policyResponseSource returns the RoutePolicy that closes a route, or gives its response a content type.
+func (d *Describer) policyResponseSource(r *ir.Route, field string) (source Source, exists bool) {
+	isClosed := r.Direct != nil && r.Direct.Reason == ir.ReasonInvalidPolicy
+	switch {
+	case isClosed && isBelow(field, "response") && len(r.Policies) > 0:
+		return Source{Object: r.Policies[0]}, true // A closed route lists only the policies that close it.
+	case r.HasPolicyResponse() && field == "responseHeaders.set.content-type":
+		record, isRecorded := r.Sources.Of("response")
+		return Source{Object: record.Object, Field: refined(d.document(record.Object), record.At, "response.contentType")}, isRecorded
+	}
+	return Source{}, false
 }
 
 func askedText(record ir.Source) string {
@@ -282,84 +334,4 @@ func askedText(record ir.Source) string {
 		return durationText(time.Duration(record.Asked) * time.Millisecond)
 	}
 	return strconv.FormatInt(record.Asked, 10)
-}
-
-// ownField returns the field of a route's object that sets a setting.
-func (d *Describer) ownField(r *ir.Route, field string) (path string, exists bool) {
-	own := first(r.Origins)
-	// The redirect to HTTPS has only the match of its object, and does not record whether that is an Ingress's default backend.
-	isKnownMatch := isBelow(field, "matches") && own.Kind != "Ingress"
-	if r.Own && r.Redirect != nil && !isKnownMatch {
-		return "", false
-	}
-	document := d.document(own)
-	for _, row := range routeFields {
-		switch {
-		case !isBelow(field, row.field):
-			continue
-		case own.Group == snapshot.EmissaryGroup:
-			return findAny(document, "spec.", row.mapping)
-		case row.ingress != "" && ingress.IsDefaultBackend(r):
-			return findAny(document, "spec.", "defaultBackend backend")
-		case own.Kind == "Ingress" && row.ingress != "":
-			return findAny(document, "spec.", row.ingress)
-		case own.Kind == "Ingress" && d.index().translators[own] != "":
-			return findAny(document, nginxAnnotation, row.nginx)
-		case r.Rule > 0:
-			return ruleField(document, r, row.rule, field)
-		}
-		break
-	}
-	return "", false
-}
-
-// isBelow reports whether a field is the parent or a part of it.
-func isBelow(field, parent string) bool {
-	rest, hasPrefix := strings.CutPrefix(field, parent)
-	return hasPrefix && (rest == "" || rest[0] == '.' || rest[0] == '[')
-}
-
-// findAny returns the first field of a space-separated list that a document has.
-func findAny(document any, prefix, fields string) (path string, exists bool) {
-	for field := range strings.FieldsSeq(fields) {
-		if path, exists = find(document, prefix+field); exists {
-			return path, true
-		}
-	}
-	return "", false
-}
-
-// find returns the longest start of a path that a decoded JSON value has, and whether that is all of it. Keys can contain dots.
-// If the path has no index for a list, find takes the first element that has the rest, and adds its index.
-func find(value any, path string) (found string, exists bool) {
-	path = strings.TrimPrefix(path, ".")
-	if path == "" {
-		return "", value != nil
-	}
-	join := func(step string, child any, rest string) (string, bool) {
-		tail, exists := find(child, rest)
-		if tail != "" && tail[0] != '[' {
-			step += "."
-		}
-		return step + tail, exists
-	}
-	switch value := value.(type) {
-	case map[string]any:
-		for end := len(path); end > 0; end = strings.LastIndexAny(path[:end], ".[") {
-			if child := value[path[:end]]; child != nil {
-				return join(path[:end], child, path[end:])
-			}
-		}
-	case []any:
-		for i, child := range value {
-			step := "[" + strconv.Itoa(i) + "]"
-			if rest, hasIndex := strings.CutPrefix(path, step); hasIndex {
-				return join(step, child, rest)
-			}
-			if found, exists := join(step, child, path); exists {
-				return found, true
-			}
-		}
-	}
-	return "", false
 }

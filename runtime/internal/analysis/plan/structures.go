@@ -49,6 +49,8 @@ func (c *collector) structure(p place, value any) {
 			c.value(at.below(field{name: "values", form: hidden}), h.Values)
 			c.value(at.below(field{name: "suffixes", form: hidden}), h.Suffixes)
 		}
+	case ir.RateLimitRoute:
+		c.descriptors(p, v.Descriptors)
 	case ir.RateLimitAction:
 		c.descriptorEntry(p, v)
 	case ir.CORS:
@@ -74,7 +76,7 @@ func (c *collector) structure(p place, value any) {
 			c.filter(p.from(f.Origins), f.Name, f.Config)
 		}
 	case ir.HTTPSettings:
-		p.origin = origin{describer: c.Describer, global: &v}
+		p.origin.isGlobal = true
 		c.members(p, v)
 	case ir.AccessLog:
 		c.members(p.from(v.Origins), v)
@@ -149,6 +151,31 @@ func (c *collector) headerChanges(p place, changes ir.HeaderChanges) {
 		at := p.named("remove")
 		at.instance = strings.ToLower(name)
 		c.add(at, at.instance).origin.field += "." + at.instance
+	}
+}
+
+// descriptors numbers the descriptors of a global rate limit within their objects, so that one object's edit moves no other's.
+func (c *collector) descriptors(p place, descriptors []ir.RateLimitDescriptor) {
+	sources := cmp.Or(p.origin.route, &ir.Route{}).Sources
+	recordedAt := func(at place, record ir.Source) place {
+		at.origin.object = record.Object
+		at.origin.at = record.At
+		return at
+	}
+	counts := map[snapshot.Ref]int{}
+	for i, descriptor := range descriptors {
+		policy, isInherited := sources.Of(ir.DescriptorField(i))
+		at := recordedAt(p.named("descriptors").element(counts[policy.Object]), policy)
+		at.instance = policy.Object.String()
+		at.identity = "descriptor"
+		counts[policy.Object]++
+		for j, action := range descriptor.Actions {
+			entry := at.named("entries").element(j)
+			if label, isLabel := sources.Of(ir.DefaultLabelField(j)); isLabel && !isInherited {
+				entry = recordedAt(entry, label)
+			}
+			c.value(entry, action)
+		}
 	}
 }
 

@@ -27,6 +27,7 @@ type place struct {
 	// field has the full name.
 	field
 	instance string
+	identity string
 	origin   origin
 }
 
@@ -199,6 +200,7 @@ func (c *collector) addHidden(p place, shown, original string) *Setting {
 		shown = original
 	}
 	s := Setting{Field: printable(p.name), Instance: p.instance, Value: printable(shown), Effect: p.effect, origin: p.origin}
+	s.identity = p.identity
 	s.origin.field = p.name
 	if shown != original {
 		s.Hidden = true

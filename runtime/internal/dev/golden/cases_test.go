@@ -97,14 +97,19 @@ func (c goldenCase) expect(t *testing.T, file, got string) {
 // evaluate returns the result of a gateway that reads previous.yaml, if the case has it, and then input.yaml.
 func (c goldenCase) evaluate(t *testing.T) *translators.Result {
 	t.Helper()
-	config := evaluate.Config{Settings: c.settings(t), Point: policy.PointCompile, Environment: map[string]string{}, Shared: &evaluate.Shared{}}
+	s := c.settings(t)
 	var revisions []*snapshot.Snapshot
 	if c.read(t, "previous.yaml") != "" {
-		revisions = append(revisions, c.objects(t, config.Settings, "previous.yaml"))
+		revisions = append(revisions, c.objects(t, s, "previous.yaml"))
 	}
-	objects := c.objects(t, config.Settings, "input.yaml")
-	revisions = append(revisions, objects)
+	return evaluateInTurn(t, s, append(revisions, c.objects(t, s, "input.yaml"))...)
+}
 
+// evaluateInTurn returns the result of one gateway after it has read all revisions.
+func evaluateInTurn(t *testing.T, s *settings.Settings, revisions ...*snapshot.Snapshot) *translators.Result {
+	t.Helper()
+	config := evaluate.Config{Settings: s, Point: policy.PointCompile, Environment: map[string]string{}, Shared: &evaluate.Shared{}}
+	objects := revisions[len(revisions)-1]
 	var host *modules.Modules
 	var r *translators.Result
 	var err error
