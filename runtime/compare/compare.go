@@ -148,7 +148,7 @@ func routesByMatch(p *ir.Program) routeTable {
 				base := place.key()
 				name := base
 				for n := 2; all.contents[name] != ""; n++ {
-					name = fmt.Sprintf("%s (%d)", base, n)
+					name = numbered(base, n)
 				}
 				all.contents[name], all.places[name] = contentOf(r), place
 			}
@@ -156,6 +156,8 @@ func routesByMatch(p *ir.Program) routeTable {
 	}
 	return all
 }
+
+func numbered(key string, n int) string { return fmt.Sprintf("%s (%d)", key, n) }
 
 func contentOf(r *ir.Route) string {
 	c := *r

@@ -130,6 +130,18 @@ func edited(edit func(*ir.Route)) *translators.Result {
 	})
 }
 
+func TestDeletedDuplicateDoesNotListTheOtherRoute(t *testing.T) {
+	before := edited(func(*ir.Route) {})
+	host := before.Program.RouteConfigs[0].VirtualHosts[0]
+	duplicate := *host.Routes[0]
+	duplicate.Origins = []ir.Origin{{Kind: "Mapping", Name: "deleted"}}
+	host.Routes = []*ir.Route{&duplicate, host.Routes[0]}
+	var b bytes.Buffer
+	if err := Results(before, edited(func(*ir.Route) {})).Write(&b); err != nil || strings.Contains(b.String(), "Mapping/m on") {
+		t.Errorf("%v: the text lists the remaining route:\n%s", err, &b)
+	}
+}
+
 func TestSettingsOfARoute(t *testing.T) {
 	timeout := func(millis int64) *translators.Result {
 		return edited(func(r *ir.Route) { r.Forward.TimeoutMillis = millis })

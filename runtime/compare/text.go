@@ -98,6 +98,7 @@ func (r *Report) writeRoutes(b *strings.Builder) {
 		case change.route != nil && change.comesWithHost(other):
 		case change.route == nil || !slices.ContainsFunc(change.route.Origins, definesRoutes):
 			writeUnownedRoute(&entries, c)
+		case c.Change != Changed && change.staysIn(other):
 		default:
 			var objects orderedSet
 			for _, origin := range change.route.Origins {
@@ -127,6 +128,18 @@ func (c routeChange) comesWithHost(other routeTable) bool {
 	}
 	wildcard := hostname.Lookup(other.hosts[c.config], domain)
 	return wildcard != nil && other.contents[routePlace{c.config, wildcard, c.route}.key()] == c.content
+}
+
+// staysIn reports whether the route only gets another position among those with its match, as when a duplicate before it is deleted.
+func (c routeChange) staysIn(other routeTable) bool {
+	key := c.key()
+	for n := 2; other.contents[key] != ""; n++ {
+		if other.contents[key] == c.content && slices.Equal(other.places[key].route.Origins, c.route.Origins) {
+			return true
+		}
+		key = numbered(c.key(), n)
+	}
+	return false
 }
 
 // definesRoutes reports whether users think of an origin as a route. It can be of any kind that a Wasm module reads.

@@ -33,6 +33,8 @@ type RouteChange struct {
 	Lost []string `json:"lost,omitempty"`
 	// DeletedClass is a GatewayClass or IngressClass that the object still needs, although the edit deletes it.
 	DeletedClass snapshot.Ref `json:"deletedClass,omitzero"`
+	// HasSameSpec is set for a changed object whose spec is not edited.
+	HasSameSpec bool `json:"-"`
 }
 
 // ChangedRoutes returns the removed route objects, then the changed ones, and then the added ones.
@@ -56,7 +58,8 @@ func (c *Comparison) ChangedRoutes() []RouteChange {
 			if !c.partial[ref] { // Its own gateway may still serve the matches.
 				lost = append(lost, lostMatches(before, after)...)
 			}
-			changed = append(changed, RouteChange{Change: compare.Changed, Object: ref, Hosts: hostnames.Of(is), Lost: lost, DeletedClass: deletedClass})
+			changed = append(changed, RouteChange{Change: compare.Changed, Object: ref, Hosts: hostnames.Of(is), Lost: lost,
+				DeletedClass: deletedClass, HasSameSpec: hasSameSpec(was, is)})
 		}
 	}
 	changes := slices.Concat(removed, changed, added)

@@ -41,7 +41,7 @@ func (r *reviewer) reviewEnvironments(ctx context.Context, layout *environment.L
 	r.report.Access.Changes, r.report.isSearched = []access.Change{}, r.Render == ""
 	defer r.sess.Progress.Begin("reviewing")() // A step for each environment would be too short to appear.
 	for i, e := range all {
-		result := Environment{Name: e.Name, Paths: pathsOf(e)}
+		result := Environment{Name: e.Name, Paths: pathsOf(e), mayBeForeign: e.Values != nil && e.Values.MayBeForeign}
 		if maySkip && e.IsUnchanged {
 			r.report.Existing.Gaps += e.Gaps
 			r.report.Summary.Complete = r.report.Summary.Complete && e.Gaps == 0

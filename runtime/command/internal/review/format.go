@@ -157,7 +157,7 @@ func (s section) shown() []item { return s.items[:min(cmp.Or(s.limit, len(s.item
 func (r *Report) sections() []section {
 	all := r.allSections()
 	for i := range all {
-		all[i].items = merged(locate(r, func(r *Report) []item { return r.allSections()[i].items }))
+		all[i].items = r.merged(locate(r, func(r *Report) []item { return r.allSections()[i].items }))
 	}
 	return slices.DeleteFunc(all, func(s section) bool { return len(s.items) == 0 })
 }
@@ -221,14 +221,18 @@ func (r *Report) changedSettings() []item {
 // changedRoutes leaves the details of a route to changedSettings. A generated route stays, because that section names only its source.
 func (r *Report) changedRoutes() (items []item) {
 	hasSettings, hasParagraph := map[snapshot.Ref]bool{}, map[snapshot.Ref]bool{}
+	isPeer := map[snapshot.Ref]bool{}
 	for _, change := range r.Settings {
+		isPeer[change.Handoff.Other] = true
 		for _, route := range change.Routes {
 			hasSettings[route.Object] = true
 			hasParagraph[route.Object] = hasParagraph[route.Object] || len(change.Routes) == 1 && route.Change != ""
 		}
 	}
 	for _, c := range r.Routes {
-		if c.Change == compare.Changed && hasSettings[c.Object] || hasParagraph[c.Object] {
+		// A new canary's paragraph names the route that loses a share.
+		isDescribed := hasSettings[c.Object] || isPeer[c.Object] && c.HasSameSpec && len(c.Lost) == 0
+		if c.Change == compare.Changed && isDescribed || hasParagraph[c.Object] {
 			if c.DeletedClass.Name == "" {
 				continue
 			}

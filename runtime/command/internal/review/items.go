@@ -81,7 +81,7 @@ func PrintGaps(w io.Writer, gaps *discover.Diagnostics) {
 		it.brief = cli.Printable(it.brief)
 		all = append(all, located[item]{it, gaps.Environments(gaps.All[i])})
 	}
-	for _, it := range merged(all) {
+	for _, it := range new(Report).merged(all) {
 		fmt.Fprintln(w, reportformat.WithoutCommands(nextLine.ReplaceAllString(it.text, "\n    ")))
 	}
 }
@@ -89,7 +89,7 @@ func PrintGaps(w io.Writer, gaps *discover.Diagnostics) {
 var nextLine = regexp.MustCompile(`\n *`)
 
 // merged returns one item for each cause, with the names of its environments.
-func merged(all []located[item]) (items []item) {
+func (r *Report) merged(all []located[item]) (items []item) {
 	var groups [][]located[item]
 	groupOf := map[string]int{}
 	for _, it := range all {
@@ -107,10 +107,10 @@ func merged(all []located[item]) (items []item) {
 			groupOf[key] = at
 		}
 	}
-	return itemsOf(groups, joinItems)
+	return itemsOf(groups, r.joinItems)
 }
 
-func joinItems(group []located[item]) item {
+func (r *Report) joinItems(group []located[item]) item {
 	first := group[0].finding
 	var others, environments []string
 	for _, it := range group {
@@ -124,12 +124,12 @@ func joinItems(group []located[item]) item {
 		text += "likewise: " + line + "\n"
 	}
 	first.text = strings.TrimSpace(text + omitted(len(others)-len(shown)))
-	if len(environments) > 0 {
+	if scope := r.scopeOf(environments); scope != "" {
 		separator := "; "
 		if strings.Contains(first.text, "\n") {
 			separator = "\n"
 		}
-		first.text += separator + "environments: " + strings.Join(union(nil, environments), ", ")
+		first.text += separator + scope
 	}
 	return first
 }

@@ -26,6 +26,8 @@ type Environment struct {
 	Paths []string
 	// Report is nil if the environment was skipped, because it is unchanged.
 	Report *Report
+	// mayBeForeign is set for a values file that may belong to another chart. The text does not call it an environment.
+	mayBeForeign bool
 }
 
 // addEnvironment adds the counts of an environment, and the findings that the report lacks.
@@ -149,10 +151,39 @@ func (r *Report) environmentLines() (lines []string) {
 	for _, e := range r.Environments {
 		names[e.verdict()] = append(names[e.verdict()], e.Name)
 	}
+	var otherLines []string
 	for _, verdict := range []string{"failed", "incomplete", "passed", "unchanged"} {
-		if names[verdict] != nil {
-			lines = append(lines, "Environments, "+verdict+": "+strings.Join(names[verdict], ", "))
+		environments, files := r.splitForeign(names[verdict])
+		if environments != nil {
+			lines = append(lines, "Environments, "+verdict+": "+strings.Join(environments, ", "))
+		}
+		if files != nil {
+			otherLines = append(otherLines, "Values files that may belong to another chart, "+verdict+": "+strings.Join(files, ", "))
 		}
 	}
-	return lines
+	return append(lines, otherLines...)
+}
+
+// splitForeign separates the values files that may belong to another chart from the names of the environments.
+func (r *Report) splitForeign(names []string) (environments, files []string) {
+	for _, name := range names {
+		if slices.ContainsFunc(r.Environments, func(e Environment) bool { return e.Name == name && e.mayBeForeign }) {
+			files = append(files, name)
+		} else {
+			environments = append(environments, name)
+		}
+	}
+	return environments, files
+}
+
+// scopeOf returns the note that ends an item of these environments, or "".
+func (r *Report) scopeOf(names []string) string {
+	environments, files := r.splitForeign(union(nil, names))
+	switch {
+	case environments != nil:
+		return "environments: " + strings.Join(environments, ", ")
+	case files != nil:
+		return "if " + strings.Join(files, " or ") + " is deployed with this chart"
+	}
+	return ""
 }

@@ -187,8 +187,8 @@ func (c *comparer) groupsOf(differences []difference, isAboutListener bool) (gro
 	for _, d := range differences {
 		source, isOld := d.source()
 		if source.isImplied && c.isUnedited(source.Object) {
-			source = Source{}
-			isOld = false
+			source = Source{By: source.By}
+			isOld = isOld && source.By != ""
 		}
 		g := c.groupOf(d, source, isAboutListener)
 		g.change.IsOldSource = isOld

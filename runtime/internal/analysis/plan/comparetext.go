@@ -67,7 +67,8 @@ func hasHandoff(changes []Change) bool {
 	return slices.ContainsFunc(changes, func(c Change) bool { return c.isHandoff() })
 }
 
-// withoutRepetitions omits the list of an object's gained and lost matches if handoffs describe them.
+// withoutRepetitions omits the list of an object's gained and lost matches if handoffs describe them. It also omits "generated",
+// because a closed route's status says that.
 func withoutRepetitions(changes []Change) []Change {
 	isDescribed := map[snapshot.Ref]bool{}
 	for _, c := range changes {
@@ -77,7 +78,8 @@ func withoutRepetitions(changes []Change) []Change {
 	}
 	lacksHandoff := func(s Subject) bool { return !isDescribed[s.Object] }
 	return slices.DeleteFunc(slices.Clone(changes), func(c Change) bool {
-		return c.Field == "matches" && !slices.ContainsFunc(c.Routes, lacksHandoff)
+		isHandedOff := c.Field == "matches" && !slices.ContainsFunc(c.Routes, lacksHandoff)
+		return isHandedOff || c.Field == "generated"
 	})
 }
 

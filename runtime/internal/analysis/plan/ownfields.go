@@ -78,6 +78,11 @@ func (d *Describer) ownField(r *ir.Route, field string) (path string, exists boo
 	if r.Own && r.Redirect != nil && !isKnownMatch {
 		return "", false
 	}
+	// A path of an Ingress has one backend. A translator adds those of its canaries.
+	hasCanary := own.Kind == "Ingress" && r.Forward != nil && len(r.Forward.Clusters) > 1
+	if hasCanary && isBelow(field, "backendRefs") {
+		return "", false
+	}
 	document := d.document(own)
 	if record, isRecorded := r.Sources.Own(field); isRecorded && field != "matches.share" {
 		if record.Field == "matches" {

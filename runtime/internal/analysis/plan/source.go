@@ -308,7 +308,7 @@ func (d *Describer) routeSource(s Setting) Source {
 	case o.field == "matches.share": // A route without a weight gets what the others leave.
 		return Source{IsUnknown: true}
 	case by != "", followsFromObject(o.route, o.field):
-		return Source{Object: own, By: by, isImplied: by == ""}
+		return Source{Object: own, By: by, isImplied: true}
 	}
 	return Source{IsUnknown: true}
 }

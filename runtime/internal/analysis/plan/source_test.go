@@ -69,6 +69,8 @@ func TestAChangeNamesOnlyItsCause(t *testing.T) {
 			"idleTimeout: 9s -> 5s, from ConfigMap/default/client data.client.yaml.ports.8082.idleTimeout"},
 		"the second match of a path": {secondMatch("PUT"), secondMatch("POST"),
 			"matches.method: PUT -> POST, from HTTPRoute/default/r spec.rules[0].matches[1].method"},
+		"a literal percent sign": {sampleRoute(""), sampleRoute("filters: [{type: ResponseHeaderModifier, responseHeaderModifier: {set: [{name: a, value: 5%}]}}]"),
+			"responseHeaders.set.a: (unset) -> 5%, from HTTPRoute/default/r spec.rules[0].filters[0].responseHeaderModifier"},
 		"a deleted Service": {toOther + objecttest.Manifest("Service", "default/other", "ports: [{port: 80}]"), toOther, "response.status: (unset) -> 500"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -145,12 +145,21 @@ func (c *collector) headerChanges(p place, changes ir.HeaderChanges) {
 		values[at.name] = append(values[at.name], h.Value)
 	}
 	for _, at := range added {
-		c.value(at, strings.Join(values[at.name], ", "))
+		c.headerValue(at, strings.Join(values[at.name], ", "))
 	}
 	for _, name := range changes.Remove {
 		at := p.named("remove")
 		at.instance = strings.ToLower(name)
 		c.add(at, at.instance).origin.field += "." + at.instance
+	}
+}
+
+// headerValue shows a value as it is sent. The IR has Envoy's "%%" for a literal "%".
+func (c *collector) headerValue(p place, value string) {
+	literal := strings.ReplaceAll(value, "%%", "%")
+	c.value(p, literal)
+	if literal != value { // The text "%HOSTNAME%" differs from the variable.
+		c.settings[len(c.settings)-1].original = value
 	}
 }
 

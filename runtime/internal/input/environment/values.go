@@ -23,6 +23,8 @@ import (
 type ValuesFile struct {
 	// IsDefaults is set for the chart's own values.yaml.
 	IsDefaults, IsEdited bool
+	// MayBeForeign is set for an unedited file that only shares a key with the chart, and so may belong to another.
+	MayBeForeign bool
 }
 
 // localChart is a chart of the paths. Its functions load it when they are first called.
@@ -209,8 +211,8 @@ func (s *valuesSearch) chartsOf(file string, keys []string, hidesKeys bool) (nea
 		}
 		parting, _ := fork(file, filepath.Join(c.dir, "Chart.yaml"))
 		named := 0
-		if name := filepath.Base(c.dir); strings.Contains(file, name) {
-			named = len(name) // shop-api.yaml is for the chart shop-api, and not for shop.
+		if c.isNamedIn(file) {
+			named = len(filepath.Base(c.dir)) // shop-api.yaml is for the chart shop-api, and not for shop.
 		}
 		switch rank := []int{strings.Count(parting, "/"), named, used}; slices.Compare(rank, best) {
 		case 1:
@@ -222,6 +224,8 @@ func (s *valuesSearch) chartsOf(file string, keys []string, hidesKeys bool) (nea
 	return nearest
 }
 
+func (c localChart) isNamedIn(path string) bool { return strings.Contains(path, filepath.Base(c.dir)) }
+
 // render adds the environment of a chart with a values file. A side that lacks the file has the chart's defaults.
 func (s *valuesSearch) render(ctx context.Context, c localChart, file string) error {
 	index, layers := filepath.Join(c.dir, "Chart.yaml"), s.layers(file)
@@ -229,6 +233,7 @@ func (s *valuesSearch) render(ctx context.Context, c localChart, file string) er
 		return nil
 	}
 	values := &ValuesFile{IsDefaults: file == filepath.Join(c.dir, "values.yaml"), IsEdited: slices.ContainsFunc(layers, s.isEdited)}
+	values.MayBeForeign = !values.IsEdited && !isWithin(c.dir, file) && !c.isNamedIn(file)
 	if values.IsDefaults {
 		layers = nil
 	}
