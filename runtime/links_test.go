@@ -39,6 +39,23 @@ func TestIndexLinksToEveryPage(t *testing.T) {
 	}
 }
 
+// The index has a heading for each reader, from which the site takes its tabs, and numbers the pages to read first.
+func TestIndexGivesEachReaderAtMostSixFirstPages(t *testing.T) {
+	t.Parallel()
+	index, err := os.ReadFile("../docs/README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	firstPage := regexp.MustCompile(`(?m)^\d+\. \[`)
+	for _, reader := range []string{"Application teams", "Platform teams", "On call", "Translator authors", "Migration"} {
+		_, section, _ := strings.Cut(string(index), "\n## "+reader+"\n")
+		section, _, _ = strings.Cut(section, "\n## ")
+		if count := len(firstPage.FindAllString(section, -1)); count < 1 || count > 6 {
+			t.Errorf("%q has %d pages to read first, want 1 to 6", reader, count)
+		}
+	}
+}
+
 func TestManualDoesNotLinkToInternalPackages(t *testing.T) {
 	t.Parallel()
 	for name, content := range textFiles(t, os.DirFS("../docs")) {
