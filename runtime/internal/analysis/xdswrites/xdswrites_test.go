@@ -95,6 +95,7 @@ func TestManualHasEveryRowWithItsReason(t *testing.T) {
 			t.Errorf("the page lacks %s", elements)
 		}
 	}
+	page = withRepeatedReasons(page)
 	for _, r := range allRows() {
 		if r.reason == "" {
 			t.Errorf("the row %q has no reason", r.fields)
@@ -107,6 +108,18 @@ func TestManualHasEveryRowWithItsReason(t *testing.T) {
 	if rows := strings.Count(string(page), "` | All | ") + strings.Count(string(page), "` | Tests | "); rows != len(allRows()) {
 		t.Errorf("the page has %d rows, and the table %d", rows, len(allRows()))
 	}
+}
+
+// withRepeatedReasons replaces each last cell "As above" of a page's tables with that of the previous row.
+func withRepeatedReasons(page []byte) []byte {
+	lines := strings.Split(string(page), "\n")
+	for i, line := range lines {
+		if start, isRepeated := strings.CutSuffix(line, " | As above |"); isRepeated {
+			previous := lines[i-1]
+			lines[i] = start + previous[strings.LastIndex(previous, " | "):]
+		}
+	}
+	return []byte(strings.Join(lines, "\n"))
 }
 
 func write(resourceType, path string, leaves ...string) translators.Written {
