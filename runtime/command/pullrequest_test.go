@@ -82,8 +82,8 @@ func TestDiffOfOneRouteIsShort(t *testing.T) {
 	} {
 		out := expectCommand(t, "", "diff --adopt-gateway-classes vendor "+c.arguments, c.exit, "1 unchanged part")
 		noise := regexp.MustCompile(`resolved|Chart.yaml|/ambassador/`).FindString(out)
-		if !strings.HasPrefix(out, c.outcome) || strings.Count(out, c.once) != 1 || strings.Count(out, "\n") > 15 || noise != "" {
-			t.Errorf("%s: want %q first, %q once, no %q and at most 15 lines:\n%s", c.arguments, c.outcome, c.once, noise, out)
+		if !strings.HasPrefix(out, c.outcome) || strings.Count(out, c.once) != 1 || strings.Count(out, "\n") > 16 || noise != "" {
+			t.Errorf("%s: want %q first, %q once, no %q and at most 16 lines:\n%s", c.arguments, c.outcome, c.once, noise, out)
 		}
 	}
 	expectCommand(t, "", "diff --access --publish-diagnostics base host", 1, "c.test/ambassador/v0/ ")

@@ -176,7 +176,7 @@ func TestReviewComparesChangedRules(t *testing.T) {
 		{name: "limits of the base", base: app, change: fileTexts{moduleSettings: `{"grant": {"limits": {"outputBytes": 1}}}`}},
 		{name: "link out of the repository", base: app, script: `cp modules/app.wasm ../b.wasm; ln -s "$PWD/../b.wasm" modules`, exit: exitErrors, want: []string{"leads outside"}},
 		{name: "edited custom object", base: app, script: "sed -i s/tiny/WIDE/ base/app.yaml", exit: exitErrors,
-			want: []string{"spec.size of App/default/blog", "Changed settings\nApp/default/blog\n    hostnames: removes blog.example.com; adds wide.example.com"}},
+			want: []string{"spec.size of App/default/blog", "Changed settings\ncan reject requests: App/default/blog\n    hostnames: removes blog.example.com; adds wide.example.com"}},
 		{name: "custom object that another names", base: app, script: "sed -i s/tiny/WIDE/ base/site.yaml", exit: exitErrors, want: []string{"spec.size of Site/default/main"}},
 	})
 }

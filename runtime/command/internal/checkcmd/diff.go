@@ -98,6 +98,7 @@ The exit code is then 1 if access widens or may widen, 2 if the edit depends on 
 					notes += now.Summary.String() + "\n"
 				}
 				differences := compare.Results(old.Result, now.Result)
+				differences.Settings = plan.Without(differences.Settings, now.Input.Unrendered)
 				plan.NameTeams(differences.Settings, now.Admitter.Tenant)
 				if err := writeDiff(sess.Env, differences, gaps, now.Errors(), notes, format); err != nil {
 					return cli.Failure("writing the response: %w", err)

@@ -179,11 +179,12 @@ func (r *Report) splitForeign(names []string) (environments, files []string) {
 // scopeOf returns the note that ends an item of these environments, or "".
 func (r *Report) scopeOf(names []string) string {
 	environments, files := r.splitForeign(union(nil, names))
-	switch {
-	case environments != nil:
-		return "environments: " + strings.Join(environments, ", ")
-	case files != nil:
-		return "if " + strings.Join(files, " or ") + " is deployed with this chart"
+	var notes []string
+	if environments != nil {
+		notes = append(notes, "environments: "+strings.Join(environments, ", "))
 	}
-	return ""
+	if files != nil {
+		notes = append(notes, "if "+strings.Join(files, " or ")+" is deployed with this chart")
+	}
+	return strings.Join(notes, ", and ")
 }

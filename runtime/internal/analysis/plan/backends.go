@@ -73,7 +73,7 @@ func (c *collector) backendRefs(p place, backends []ir.WeightedCluster, namespac
 }
 
 // backendSettings describes the clusters of a route. A setting names its backend only if the backends differ in it.
-func (c *collector) backendSettings(backends []ir.WeightedCluster, namespace string) {
+func (c *collector) backendSettings(backends []ir.WeightedCluster, namespace string, perBackend textSet) {
 	var names []string
 	var all [][]Setting
 	for _, b := range backends {
@@ -86,14 +86,29 @@ func (c *collector) backendSettings(backends []ir.WeightedCluster, namespace str
 		for _, s := range settings {
 			isEqual := func(other Setting) bool { return other.Field == s.Field && other.SameValue(s) }
 			differs := slices.ContainsFunc(all, func(others []Setting) bool { return !slices.ContainsFunc(others, isEqual) })
+			differs = differs || perBackend[s.Field]
 			if differs && s.Field != OtherField {
-				s.Field += " of " + printable(names[i])
+				s.Field += ofBackend + printable(names[i])
 			}
 			if differs || i == 0 {
 				c.settings = append(c.settings, s)
 			}
 		}
 	}
+}
+
+// ofBackend separates a field from the name of its backend.
+const ofBackend = " of "
+
+// fieldsPerBackend returns the fields that have the name of a backend, without that name.
+func fieldsPerBackend(settings []Setting) textSet {
+	fields := textSet{}
+	for _, s := range settings {
+		if field, _, hasBackend := strings.Cut(s.Field, ofBackend); hasBackend {
+			fields.add(field)
+		}
+	}
+	return fields
 }
 
 // backend returns the settings of a cluster with its traffic defaults.

@@ -83,6 +83,14 @@ func NameTeams(changes []Change, tenant func(namespace string) string) {
 	}
 }
 
+// Without omits the routes that a side lacks only because it could not be read, and the changes that have no other route.
+func Without(changes []Change, isUnread map[snapshot.Ref]bool) []Change {
+	for i := range changes {
+		changes[i].Routes = slices.DeleteFunc(changes[i].Routes, func(s Subject) bool { return isUnread[s.Object] })
+	}
+	return slices.DeleteFunc(changes, func(c Change) bool { return len(c.subjects()) == 0 })
+}
+
 // ByRoute returns the changes of each route of the new program.
 func ByRoute(changes []Change) map[*ir.Route][]*Change {
 	all := map[*ir.Route][]*Change{}
@@ -186,7 +194,7 @@ func (c *comparer) group(key changeKey, change Change) *changeGroup {
 func (c *comparer) groupsOf(differences []difference, isAboutListener bool) (groups []*changeGroup) {
 	for _, d := range differences {
 		source, isOld := d.source()
-		if source.isImplied && c.isUnedited(source.Object) {
+		if source.isImplied && !d.isBetweenObjects && c.isUnedited(source.Object) {
 			source = Source{By: source.By}
 			isOld = isOld && source.By != ""
 		}

@@ -130,7 +130,13 @@ func (c *comparer) routeDifferences(old, now *placement, moved *movedObject) []d
 
 // settingDifferences leaves it to the caller whether another match can reject requests.
 func (c *comparer) settingDifferences(old, now *ir.Route) []difference {
-	all := differences(c.old.Route(old), c.now.Route(now))
+	before, after := c.old.Route(old), c.now.Route(now)
+	// A setting names its backend only if the backends differ in it. Both sides must agree on that.
+	if perBackend := fieldsPerBackend(slices.Concat(before, after)); len(perBackend) > 0 {
+		before = c.old.route(old, perBackend)
+		after = c.now.route(now, perBackend)
+	}
+	all := differences(before, after)
 	all = slices.DeleteFunc(all, func(d difference) bool { return d.followsFromAction(old, now) })
 	for i, d := range all {
 		switch {

@@ -14,6 +14,8 @@ import (
 type difference struct {
 	old, now  *Setting
 	mayReject bool
+	// isBetweenObjects is set if the two values belong to the routes of different objects.
+	isBetweenObjects bool
 }
 
 func (d difference) setting() *Setting { return cmp.Or(d.now, d.old) }
@@ -118,6 +120,10 @@ func (d difference) isStricter() bool {
 	switch {
 	case effect == NoEffect, effect == Match:
 		return false
+	case d.field() == "tls.minVersion":
+		return valueOr(d.now, "1.2") > valueOr(d.old, "1.2")
+	case d.field() == "tls.maxVersion":
+		return valueOr(d.now, "1.3") < valueOr(d.old, "1.3")
 	case effect == Limit:
 		return d.lowersLimit()
 	case d.now == nil:
@@ -130,6 +136,13 @@ func (d difference) isStricter() bool {
 		return !coversAll(d.old.Items, d.added())
 	}
 	return !coversAll(d.now.Items, d.removed())
+}
+
+func valueOr(s *Setting, envoyDefault string) string {
+	if s == nil {
+		return envoyDefault
+	}
+	return s.Value
 }
 
 func (d difference) lowersLimit() bool {

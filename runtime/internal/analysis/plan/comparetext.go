@@ -140,10 +140,16 @@ func joinRules(changes []Change) (joined []Change) {
 func (c *Change) scope(whole Subject) string {
 	s := c.subjects()[0]
 	scope := abbreviate(s.Matches, "; ", maxNames)
-	if len(s.Hosts) > 0 && len(s.Hosts) < len(whole.Hosts) {
-		scope = strings.TrimSpace(scope + " on " + abbreviate(s.Hosts, ", ", maxNames))
+	hosts := abbreviate(s.Hosts, ", ", maxNames)
+	switch {
+	case len(s.Hosts) == len(whole.Hosts):
+		return scope
+	case c.Listeners != nil:
+		return cmp.Or(hosts, "connections without TLS or a server name")
+	case scope == "" || hosts == "":
+		return scope + hosts
 	}
-	return scope
+	return scope + " on " + hosts
 }
 
 // linesOf starts with the handoffs, which say whose settings the old values are.

@@ -48,7 +48,10 @@ func (d *Describer) start(origins []ir.Origin) (*collector, place) {
 }
 
 // Route returns the settings of a route: its match without the hosts, backends, guards and traffic settings.
-func (d *Describer) Route(r *ir.Route) []Setting {
+func (d *Describer) Route(r *ir.Route) []Setting { return d.route(r, nil) }
+
+// route names the backend in the fields of perBackend, even if all backends have the same value.
+func (d *Describer) route(r *ir.Route, perBackend textSet) []Setting {
 	c, p := d.start(nil)
 	p.origin.route = r
 	c.match(p.below(field{name: "matches", effect: Match}), &r.Match)
@@ -62,7 +65,7 @@ func (d *Describer) Route(r *ir.Route) []Setting {
 	c.members(p, r)
 	if r.Forward != nil {
 		c.forward(p, r)
-		c.backendSettings(r.Forward.Clusters, first(r.Origins).Namespace)
+		c.backendSettings(r.Forward.Clusters, first(r.Origins).Namespace, perBackend)
 	}
 	for i := range c.settings {
 		c.settings[i].origin.route = r
@@ -80,7 +83,7 @@ func (d *Describer) Stream(l *ir.Listener, chain *ir.FilterChain) []Setting {
 	c.backendRefs(p, chain.TCP.Clusters, first(route.Origins).Namespace)
 	c.routeFeatures(chain.TCP.Features)
 	c.members(p, chain.TCP)
-	c.backendSettings(chain.TCP.Clusters, first(route.Origins).Namespace)
+	c.backendSettings(chain.TCP.Clusters, first(route.Origins).Namespace, nil)
 	for i := range c.settings {
 		c.settings[i].origin.route = route
 	}
@@ -195,8 +198,11 @@ func (d *Describer) feature(f *ir.Feature) []Setting {
 	p.origin.at = f.At
 	p.origin.addedBy = f.AddedBy
 	p.instance = p.origin.object.String() + " " + f.At
-	if f.Custom != nil {
+	switch {
+	case f.Custom != nil:
 		p.identity = f.Custom.Name
+	case f.LocalRateLimit != nil:
+		p.identity = "limit"
 	}
 	if awaitsAllClients(f) {
 		list := c.add(p.below(fields["AddressRules.Allow"]), "(no client until a Policy supplies the named lists)")

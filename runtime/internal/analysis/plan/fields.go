@@ -1,6 +1,10 @@
 package plan
 
-import "time"
+import (
+	"time"
+
+	"github.com/chancery-gateway/chancery/translators/feature"
+)
 
 // This file gives the fields of the IR their users' names. The keys are the names of Go types and fields. The value of a field that
 // no table lists is hidden, as a part of OtherField.
@@ -84,7 +88,7 @@ var namedAsInJSON = map[string]string{
 	"HTTPChain":          "StatPrefix TrustedHops TrustedProxies TLSTerminated ForwardedPort HealthPath StripTrailingHostDot ResetInvalidStreams Tracing",
 	"TrustedProxies":     "Header",
 	"HTTPSettings": "UseRemoteAddress ServerName StripMatchingHostPort MergeSlashes AllowChunkedLength ProperCase HeaderCaseOverrides " +
-		"HeadersWithUnderscoresAction ForwardClientCertDetails SetCurrentClientCertDetails LenientHTTP1 RedirectEscapedSlashes",
+		"ForwardClientCertDetails SetCurrentClientCertDetails LenientHTTP1 RedirectEscapedSlashes",
 	"AccessLog":   "Type Path LogName FlushMillis FlushBytes RequestHeaders ResponseHeaders Trailers TypedJSON Level RouteLevels",
 	"ExtAuthz":    "GRPC RequestHeaders AnswerHeaders StatusOnError",
 	"RateLimit":   "Domain TimeoutMillis Authority ResourceExhausted",
@@ -94,6 +98,9 @@ var namedAsInJSON = map[string]string{
 	"Tracing":     "Driver EndpointVersion Hostname TraceID128Bit SharedSpan ServiceName RouteNames Client Random Overall Tags",
 	"TracingTag":  "Tag Kind Source",
 }
+
+// systemCA gives the machine's CA certificates the name that they have in a BackendTLSPolicy.
+var systemCA = map[string]string{feature.SystemCA(nil).Name: "System"}
 
 var fields = map[string]field{
 	"Route.Redirect":            {name: "requestRedirect"},
@@ -168,7 +175,7 @@ var fields = map[string]field{
 	"HTTPHealthCheck.Path":                {form: pathOrURL},
 	"UpstreamTLS.SNI":                     {name: "serverName"},
 	"UpstreamTLS.Certificate":             {name: "clientCertificate", form: secretName},
-	"UpstreamTLS.Validation":              {name: "caCertificates", effect: Guard, form: secretName},
+	"UpstreamTLS.Validation":              {name: "caCertificates", effect: Guard, form: secretName, words: systemCA},
 	"UpstreamTLS.VerifySAN":               {name: "subjectAltNames", effect: AllowList},
 	"UpstreamTLS.Params":                  {name: inline},
 	"TLSParams.CipherSuites":              {form: ordered},
@@ -228,23 +235,25 @@ var fields = map[string]field{
 
 	"LocalRateLimit.IntervalMillis": {name: "unit", words: map[string]string{"1s": "Second", "1m": "Minute", "1h": "Hour", "24h": "Day"}},
 
-	"Listener.ProxyProtocol":                 {effect: Guard},
-	"Listener.LogFailedHandshakes":           {name: "accessLog.failedHandshakes"},
-	"Listener.BufferLimit":                   {effect: Limit, unsetAmount: 1 << 20},
-	"FilterChain.Match":                      {name: inline},
-	"FilterChain.HTTP":                       {name: inline},
-	"DownstreamTLS.Certificates":             {name: "certificateRefs", form: secretName},
-	"DownstreamTLS.Validation":               {name: "caCertificateRefs", effect: Guard, form: secretName},
-	"DownstreamTLS.RequireClientCertificate": {effect: Guard},
-	"DownstreamTLS.VerifySAN":                {name: "subjectAltNames", effect: AllowList},
-	"DownstreamTLS.AcceptUntrusted":          {effect: Exemption},
-	"DownstreamTLS.Params":                   {name: inline, effect: Guard},
-	"HTTPChain.MaxConcurrentStreams":         {effect: Limit},
-	"HTTPChain.Settings":                     {name: inline},
-	"HTTPChain.AccessLogs":                   {name: "furtherAccessLog"},
-	"TCPChain.IdleTimeoutMillis":             {name: "timeouts.idle", effect: Limit, unsetAmount: 3600_000},
-	"TrustedProxies.Ranges":                  {form: commaSeparated},
-	"HTTPSettings.RejectEscapedSlashes":      {effect: Guard},
+	"Listener.ProxyProtocol":                    {effect: Guard},
+	"Listener.LogFailedHandshakes":              {name: "accessLog.failedHandshakes"},
+	"Listener.BufferLimit":                      {effect: Limit, unsetAmount: 1 << 20},
+	"FilterChain.Match":                         {name: inline},
+	"FilterChain.HTTP":                          {name: inline},
+	"DownstreamTLS.Certificates":                {name: "certificateRefs", form: secretName},
+	"DownstreamTLS.Validation":                  {name: "caCertificateRefs", effect: Guard, form: secretName},
+	"DownstreamTLS.RequireClientCertificate":    {effect: Guard},
+	"DownstreamTLS.VerifySAN":                   {name: "subjectAltNames", effect: AllowList},
+	"DownstreamTLS.AcceptUntrusted":             {effect: Exemption},
+	"DownstreamTLS.Params":                      {name: inline, effect: Guard},
+	"HTTPChain.MaxConcurrentStreams":            {effect: Limit},
+	"HTTPChain.Settings":                        {name: inline},
+	"HTTPChain.AccessLogs":                      {name: "furtherAccessLog"},
+	"TCPChain.IdleTimeoutMillis":                {name: "timeouts.idle", effect: Limit, unsetAmount: 3600_000},
+	"TrustedProxies.Ranges":                     {form: commaSeparated},
+	"HTTPSettings.RejectEscapedSlashes":         {effect: Guard},
+	"HTTPSettings.HeadersWithUnderscoresAction": {words: map[string]string{"ALLOW": "Allow", "DROP_HEADER": "Drop", "REJECT_REQUEST": "Reject"}},
+
 	"HTTPSettings.AcceptHTTP10":              {name: "http10", effect: Exemption},
 	"HTTPSettings.SuppressEnvoyHeaders":      {name: "envoyHeaders", words: map[string]string{"true": "false"}},
 	"HTTPSettings.PreserveExternalRequestID": {name: "keepRequestId"},

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 
@@ -141,7 +142,7 @@ func answersTo(side, other *version) (answers []answer) {
 		}
 		answering[p][a.otherObject()] = true
 		if a.other == nil {
-			a.other = other.onAnotherListener(p)
+			a.other = other.onAnotherListener(p, side.byRoute[found.Route])
 			a.OtherListener = other.listenerOf(a.other)
 		}
 		a.Other = other.written(a.otherObject())
@@ -163,15 +164,27 @@ func (a answer) otherObject() snapshot.Ref {
 	return a.other.object
 }
 
-// onAnotherListener returns a route that has all requests of p if they go to another listener with the same scheme, or nil.
-func (v *version) onAnotherListener(p *placement) *placement {
+// onAnotherListener returns a route that has all requests of p if they go to another listener, or nil. all has the placements of
+// p's route. The result has TLS if possible and one of those has it.
+func (v *version) onAnotherListener(p *placement, all []*placement) (found *placement) {
+	wantsTLS := slices.ContainsFunc(all, func(own *placement) bool { return own.host == p.host && own.chain.TLS != nil })
 	for _, other := range v.byHost[p.host] {
-		hasSameScheme := (other.chain.TLS == nil) == (p.chain.TLS == nil)
-		if other.listener.Name != p.listener.Name && hasSameScheme && access.Contains(withoutHosts(other.route), withoutHosts(p.route)) {
+		if other.listener.Name == p.listener.Name || !access.Contains(withoutHosts(other.route), withoutHosts(p.route)) {
+			continue
+		}
+		if hasTLS := other.chain.TLS != nil; hasTLS == wantsTLS {
 			return other
 		}
+		found = cmp.Or(found, other)
 	}
-	return nil
+	return found
+}
+
+// hasNarrowerMatch reports whether a route on p's host and listener has a part of its match, as "/api/v1" has of "/api".
+func (v *version) hasNarrowerMatch(p *placement) bool {
+	return slices.ContainsFunc(v.byHost[p.host], func(other *placement) bool {
+		return other.listener.Name == p.listener.Name && access.Contains(withoutHosts(p.route), withoutHosts(other.route))
+	})
 }
 
 func (d *Describer) listenerOf(p *placement) string {
@@ -208,6 +221,7 @@ func (c *comparer) recordRemoval(a answer, now *version) {
 	isUnserved := a.other == nil || a.OtherListener != ""
 	if isUnserved && !a.IsRefused {
 		a.Status = http.StatusNotFound
+		a.IsPartial = a.IsPartial || now.hasNarrowerMatch(p)
 	}
 	c.recordHandoff(a, isUnserved && !p.route.Rejects())
 	// A new route has the differences in its own paragraph.
@@ -243,6 +257,9 @@ func (c *comparer) subjectOf(p *placement) snapshot.Ref {
 // handoffDifferences compares two routes that get the same requests. The handoff stands for their matches.
 func (c *comparer) handoffDifferences(old, now *placement) []difference {
 	all := slices.DeleteFunc(c.settingDifferences(old.route, now.route), difference.isOfMatch)
+	for i := range all {
+		all[i].isBetweenObjects = old.object != now.object
+	}
 	return append(all, c.patchDifferences(old, now)...)
 }
 

@@ -42,6 +42,8 @@ func TestHandoffsFollowTheRequests(t *testing.T) {
 		"a prefix that shrinks to another route": {route("old", rule("/a", web)), route("new", rule("/a/b", web)), []string{
 			"can reject requests: removed HTTPRoute/default/old (a.test)", "requests for a part of path /a get 404: no route in the input serves them",
 			"leaves a part of path /a to HTTPRoute/default/new", "added HTTPRoute/default/new (a.test)", "takes path /a/b from HTTPRoute/default/old"}},
+		"a narrower match that stays": {route("r", rule("/a", web), rule("/a/b", web)), route("r", rule("/a/b", web)), []string{
+			"can reject requests: HTTPRoute/default/r (a.test)", "requests for a part of path /a get 404: no route in the input serves them"}},
 		"a canary": {mapping("main", "service: web"), mapping("main", "service: web") + mapping("next", "service: canary, weight: 20"), []string{
 			"added Mapping/default/next (a.test)", "takes prefix / from Mapping/default/main", "matches.share: (unset) -> 20%, from Mapping/default/next spec.weight",
 			"backendRefs: removes web:80; adds canary:80, from Mapping/default/next spec.service"}},

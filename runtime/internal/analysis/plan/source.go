@@ -296,7 +296,9 @@ func (d *Describer) routeSource(s Setting) Source {
 		return source
 	}
 	if path, exists := d.ownField(o.route, o.field); exists {
-		return Source{Object: own, Field: path, By: d.mergedBy(own, o.field)}
+		// A Mapping's tls only names a TLSContext, and a translator puts the backends of canaries into the rules of an Ingress.
+		isReference := path == "spec.tls" || own.Kind == "Ingress" && path == "spec.rules"
+		return Source{Object: own, Field: path, By: d.mergedBy(own, o.field), isImplied: isReference}
 	}
 	if source, exists := d.policyResponseSource(o.route, o.field); exists {
 		return source

@@ -11,6 +11,12 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
+func backendTLSPolicy(name, target, san string) string {
+	return "---\n{apiVersion: gateway.networking.k8s.io/v1, kind: BackendTLSPolicy, metadata: {name: " + name + ", namespace: default}, " +
+		"spec: {targetRefs: [{group: '', kind: Service, " + target + "}], " +
+		"validation: {hostname: two.test, wellKnownCACertificates: System, subjectAltNames: [{type: Hostname, hostname: " + san + "}]}}}\n"
+}
+
 func TestAChangeNamesOnlyItsCause(t *testing.T) {
 	t.Parallel()
 	configMap := func(name, key, text string) string {
@@ -20,11 +26,7 @@ func TestAChangeNamesOnlyItsCause(t *testing.T) {
 		return samplePolicy(kind, name, "globalRateLimit: {descriptors: [{entries: [{"+entry+"}]}]}")
 	}
 	limited := sampleRoute("") + configMap("chancery-defaults", "defaults.yaml", `rateLimitServer: {url: "http://limits.test"}`)
-	backendTLS := func(port, san string) string {
-		return "---\n{apiVersion: gateway.networking.k8s.io/v1, kind: BackendTLSPolicy, metadata: {name: " + port + ", namespace: default}, " +
-			"spec: {targetRefs: [{group: '', kind: Service, name: two, sectionName: " + port + "}], " +
-			"validation: {hostname: two.test, wellKnownCACertificates: System, subjectAltNames: [{type: Hostname, hostname: " + san + "}]}}}\n"
-	}
+	backendTLS := func(port, san string) string { return backendTLSPolicy(port, "name: two, sectionName: "+port, san) }
 	twoPorts := sampleRoute("backendRefs: [{name: two, port: 2}]") + backendTLS("a", "a.test") +
 		objecttest.Manifest("Service", "default/two", "ports: [{name: a, port: 1}, {name: b, port: 2}]")
 	mapping := objecttest.Manifest("Mapping", "default/m", "hostname: a.test, prefix: /m/, service: web")
@@ -46,6 +48,10 @@ func TestAChangeNamesOnlyItsCause(t *testing.T) {
 	secondMatch := func(method string) string {
 		return sampleRoute("matches: [{path: {value: /a}, method: GET}, {path: {value: /a}, method: " + method + "}]")
 	}
+	localLimit := func(kind, name, unit string) string {
+		return samplePolicy(kind, name, "localRateLimit: {requests: 100, unit: "+unit+"}")
+	}
+	perSecond := sampleRoute("") + localLimit("Gateway", "g", "Second")
 	toOther := sampleRoute("backendRefs: [{name: other, port: 80}]")
 	const ofModule = ", from Module/default/ambassador spec.config."
 	for name, c := range map[string]struct{ old, now, want string }{
@@ -71,6 +77,8 @@ func TestAChangeNamesOnlyItsCause(t *testing.T) {
 			"matches.method: PUT -> POST, from HTTPRoute/default/r spec.rules[0].matches[1].method"},
 		"a literal percent sign": {sampleRoute(""), sampleRoute("filters: [{type: ResponseHeaderModifier, responseHeaderModifier: {set: [{name: a, value: 5%}]}}]"),
 			"responseHeaders.set.a: (unset) -> 5%, from HTTPRoute/default/r spec.rules[0].filters[0].responseHeaderModifier"},
+		"a second limit with the same number": {perSecond, perSecond + localLimit("HTTPRoute", "r", "Minute"),
+			"localRateLimit.requests: (unset) -> 100, from RoutePolicy/default/on-r spec.localRateLimit.requests"},
 		"a deleted Service": {toOther + objecttest.Manifest("Service", "default/other", "ports: [{port: 80}]"), toOther, "response.status: (unset) -> 500"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -79,6 +87,15 @@ func TestAChangeNamesOnlyItsCause(t *testing.T) {
 				t.Errorf("got:\n%s\nwant the line:\n%s", strings.Join(got, "\n"), c.want)
 			}
 		})
+	}
+}
+
+func TestTLSForOneBackendChangesNothingOfAnother(t *testing.T) {
+	t.Parallel()
+	route := sampleRoute("backendRefs: [{name: web, port: 80}, {name: canary, port: 80}]") + backendTLSPolicy("web", "name: web", "a.test")
+	got := strings.Join(planOf(t, route, route+backendTLSPolicy("canary", "name: canary", "b.test")), "\n")
+	if !strings.Contains(got, "backend.tls.caCertificates of canary:80: (unset) -> System") || strings.Contains(got, "web") {
+		t.Errorf("want only the canary's settings, got:\n%s", got)
 	}
 }
 
@@ -99,4 +116,25 @@ func TestCustomFiltersArePairedByName(t *testing.T) {
 		got = append(got, d.field()+": "+d.setting().Value)
 	}
 	testenv.EqualLines(t, got, "customFilter.name: csrf", "customFilter.guard: true")
+}
+
+func TestOnlyANarrowerRangeOfTLSVersionsCanReject(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		field, old, now string
+		want            bool
+	}{
+		{"tls.minVersion", "", "1.2", false}, {"tls.minVersion", "", "1.3", true}, {"tls.minVersion", "1.3", "1.2", false},
+		{"tls.minVersion", "1.0", "", true}, {"tls.maxVersion", "", "1.3", false}, {"tls.maxVersion", "", "1.2", true},
+	} {
+		describe := func(value string) []Setting {
+			if value == "" {
+				return nil
+			}
+			return []Setting{{Field: c.field, Value: value, Effect: Guard}}
+		}
+		if got := differences(describe(c.old), describe(c.now))[0].mayReject; got != c.want {
+			t.Errorf("%s from %q to %q: mayReject is %v", c.field, c.old, c.now, got)
+		}
+	}
 }
