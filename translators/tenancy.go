@@ -5,6 +5,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/internal/confine"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -24,6 +25,7 @@ func (c *Compiler) confineObjects(x *compilation) {
 			c.tenancy.OwnsService = c.ownsService
 			c.tenancy.WasServed = c.options.WasServed
 			c.tenancy.KeepExcess = c.isPreview
+			c.tenancy.AmbassadorID = c.ambassadorID()
 		}
 	}
 	if c.tenancy == nil {
@@ -35,6 +37,15 @@ func (c *Compiler) confineObjects(x *compilation) {
 	x.Intermediate.OverLimit = c.tenancy.OverLimit()
 	x.report(rejected)
 	x.report(confined)
+}
+
+func (c *Compiler) ambassadorID() string {
+	for _, f := range c.options.FrontEnds {
+		if front, ok := f.(*emissary.FrontEnd); ok {
+			return front.Options().AmbassadorID
+		}
+	}
+	return ""
 }
 
 // markReadersOfGrants marks the translations that a change of grants can affect. Without a move, it marks all.

@@ -192,7 +192,7 @@ func (t *translation) selectListeners(owner, gateway *snapshot.Object, all []gw.
 			continue
 		}
 		anyAllowsKind = true
-		if !t.allowsNamespace(s, owner) {
+		if !allowsNamespace(t.view, s, owner, t.object.Namespace) {
 			continue
 		}
 		allowedHosts = append(allowedHosts, fmt.Sprintf("%q", hostnameOf(s)))
@@ -258,13 +258,13 @@ func (t *translation) allowsKind(s *gw.Listener) bool {
 	})
 }
 
-// allowsNamespace reports whether the listener allows routes from the object's namespace.
-func (t *translation) allowsNamespace(s *gw.Listener, owner *snapshot.Object) bool {
+// allowsNamespace reports whether the listener allows routes from the namespace.
+func allowsNamespace(v *snapshot.View, s *gw.Listener, owner *snapshot.Object, namespace string) bool {
 	var allowed gw.RouteNamespaces
 	if s.AllowedRoutes != nil && s.AllowedRoutes.Namespaces != nil {
 		allowed = *s.AllowedRoutes.Namespaces
 	}
-	return namespaceAllowed(t.view, value(allowed.From, gw.NamespacesFromSame), allowed.Selector, owner.Namespace, t.object.Namespace)
+	return namespaceAllowed(v, value(allowed.From, gw.NamespacesFromSame), allowed.Selector, owner.Namespace, namespace)
 }
 
 // namespaceAllowed reports whether from and selector, on an object in the namespace own, allow the namespace other.

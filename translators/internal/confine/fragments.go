@@ -51,6 +51,7 @@ func (s *Stage) Fragments(o *snapshot.Object, f *ir.Fragments, v *snapshot.View)
 	c.confineAttachments()
 	c.confineService()
 	c.reportForbiddenListeners()
+	c.suggestGateways()
 	for _, h := range f.Hosts {
 		c.addHost(h)
 	}

@@ -8,6 +8,7 @@ import (
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/gatewayapi"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -74,4 +75,35 @@ func (c *confinement) routesOnGrantedGateways(f *ir.Fragments) ([]*ir.RouteFragm
 		streams = without(streams, func(r *ir.TCPRouteFragment) bool { return strings.HasPrefix(r.Section, sections) })
 	}
 	return routes, streams
+}
+
+// suggestGateways adds the tenant's usable Gateways to the warnings about a parent Gateway that does not exist, because a tenant
+// may not list the platform's.
+func (c *confinement) suggestGateways() {
+	for i, d := range c.result.Diagnostics {
+		if !c.isAboutMissingGateway(&d) {
+			continue
+		}
+		var names []string
+		for o := range c.view.List(api.KindGateway) {
+			if o.Assumed { // A command has synthesized it for another parentRef.
+				continue
+			}
+			if len(gatewayapi.UsableListeners(c.view, c.grants, c.AmbassadorID, c.object.Namespace, o)) > 0 {
+				names = append(names, o.Namespace+"/"+o.Name)
+			}
+		}
+		if len(names) == 0 {
+			return
+		}
+		c.result.Diagnostics = slices.Clone(c.result.Diagnostics) // They belong to the front end's fragments.
+		c.result.Diagnostics[i].Help = "set namespace and name to a Gateway that accepts the tenant's routes: " + strings.Join(names, ", ")
+	}
+}
+
+func (c *confinement) isAboutMissingGateway(d *snapshot.Diagnostic) bool {
+	return d.Code.ID == "CH-GATEWAY-007" && slices.ContainsFunc(gatewayapi.ParentRefs(c.object.Spec), func(ref gw.ParentReference) bool {
+		parent := gatewayapi.Parent(c.object, &ref).Ref()
+		return parent.GroupKind() == api.KindGateway && d.Detail == parent.String()
+	})
 }

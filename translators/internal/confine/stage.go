@@ -24,6 +24,8 @@ type Stage struct {
 	WasServed func(snapshot.Ref) bool
 	// KeepExcess makes Objects keep the objects over a limit, for a program that is only compared.
 	KeepExcess bool
+	// AmbassadorID identifies the installation's GatewayClasses.
+	AmbassadorID string
 
 	grants *tenancy.Grants
 	// serves reports whether the object is meant for this installation.
