@@ -15,17 +15,23 @@ const reasonWarning = "ConfigurationWarning"
 // unusedReasons has the reason of a PolicyException's condition Active, by the code of its warning.
 var unusedReasons = map[*snapshot.Code]string{policies.CodeExpired: "Expired", policies.CodeUnknownPolicy: "NoEffect", engine.CodeNoEffect: "NoEffect"}
 
-// addOwnWarnings records the warnings about Chancery's kinds whose conditions stay true, ignored address lists and lowered buffers.
+// addOwnWarnings records the warnings about Chancery's kinds whose conditions stay true, ignored address lists, lowered buffers,
+// and patterns in literal paths.
 func addOwnWarnings(outcomes map[snapshot.Ref]Outcome, diagnostics []snapshot.Diagnostic) {
 	for i := range diagnostics {
 		d := &diagnostics[i]
 		kind := d.Object.GroupKind()
 		isOwnKind := kind == policy.KindPolicy || kind == policy.KindException || kind == kindTranslator
 		needsEvent := isOwnKind || problem.IsIgnoredLists(d.Code) || problem.IsLoweredBuffer(d.Code)
-		if !needsEvent || d.Severity != snapshot.Warning {
+		if d.Severity != snapshot.Warning {
 			continue
 		}
 		outcome, ok := outcomes[d.Object]
+		// The other controller of an adopted route may read the path as a pattern.
+		explainsNotFound := problem.IsLiteralPattern(d.Code) && !outcome.Foreign
+		if !needsEvent && !explainsNotFound {
+			continue
+		}
 		if !ok {
 			continue
 		}

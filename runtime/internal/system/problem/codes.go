@@ -74,6 +74,11 @@ func IsNotAttached(c *snapshot.Code) bool { return c.ID == "CH-GATEWAY-007" }
 // IsInvalidBackend selects a backendRef that cannot be used.
 func IsInvalidBackend(c *snapshot.Code) bool { return c.ID == "CH-GATEWAY-008" }
 
+// IsLiteralPattern selects, among warnings, a path such as /api/* that is matched literally.
+func IsLiteralPattern(c *snapshot.Code) bool {
+	return c.ID == "CH-GATEWAY-015" || c.ID == "CH-INGRESS-004"
+}
+
 // IsInvalidClientSettings selects an error in a Gateway's client settings.
 func IsInvalidClientSettings(c *snapshot.Code) bool { return c.ID == "CH-GATEWAY-021" }
 
