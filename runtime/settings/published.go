@@ -13,6 +13,7 @@ var publishedNames = []string{
 	"adopt-gateway-classes", "adopt-ingress-classes", "emissary-ingress-behavior", "disable-strict-label-selectors", "knative-support", "cluster-domain",
 	"default-certificate", "serve-without-sni", "ingress-secret-namespaces", "external-name-backends",
 	"ignore-other-installations", "shared-route-configs", "publish-diagnostics", "zone-routing", "ipv6-only",
+	"contact", // It is only printed, so it may be a URL.
 }
 
 // IsSet reports whether a flag, an environment variable, the settings file or Inherit has set the named setting.

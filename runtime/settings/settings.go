@@ -147,6 +147,8 @@ type Settings struct {
 	PolicyNamespaces string
 	// Tenancy is "enforce", "warn" or "strict".
 	Tenancy string
+	// Contact is the text that directs teams to the platform team, or "".
+	Contact string
 	// PolicyLog is the file of the decision log, "" for none; PolicyLogMask the fields that it hides.
 	PolicyLog     string
 	PolicyLogMask string

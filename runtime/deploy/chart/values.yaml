@@ -81,6 +81,8 @@ tenancy: ""
 # The platform team's namespaces in addition to Chancery's own. Their Policies and PolicyExceptions apply to all tenants.
 # CHANCERY_POLICY_NAMESPACES in env or envRaw takes precedence.
 platformNamespaces: []
+# How teams reach the platform team, such as "#platform-help". It appears in TenantReports, and in the webhook's denials by a platform policy.
+contact: ""
 
 scope:
   # Watch only Chancery's namespace, with a Role instead of the ClusterRole.

@@ -2,7 +2,10 @@ package admission
 
 import (
 	"slices"
+	"strings"
 
+	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 )
@@ -24,6 +27,21 @@ func (r *admissionResponse) addAdvice(q *admissionRequest) {
 		r.Status.Message += "\n" + unguardedAdvice
 		r.Warnings = slices.DeleteFunc(r.Warnings, func(text string) bool { return slices.Contains(r.closures, text) })
 	}
+}
+
+// addContact ends the denial of a platform's policy with the contact, if there is one.
+func (a *Reviewer) addContact(r *admissionResponse) {
+	if r.Allowed || !r.deniedByPlatform {
+		return
+	}
+	if contact := a.config().Settings.Contact; contact != "" {
+		r.Status.Message += "\nIf you cannot comply, ask the platform team for a PolicyException: " + contact
+	}
+}
+
+// isPlatformDenial is false for a tenant's own Policy, whose ID is "TENANT/NAME".
+func isPlatformDenial(d *snapshot.Diagnostic) bool {
+	return d.Code == engine.CodeDenied && !strings.Contains(d.Policy, "/")
 }
 
 // isGuardWithTargets reports whether a document, which may be invalid, is a RoutePolicy that selects the targets of a guard.

@@ -59,6 +59,8 @@ type admissionResponse struct {
 	// reasons are the lines of the rejection. invalid means that one of them does not depend on other objects.
 	reasons []string
 	invalid bool
+	// deniedByPlatform means that one of the reasons is the denial of a platform's policy.
+	deniedByPlatform bool
 	// oldViolations are the results of admission policies that reject the edit only if it extends the object.
 	oldViolations []snapshot.Diagnostic
 	// heldDenials are those that reject the edit only if it takes a guard from a served route.
@@ -136,6 +138,7 @@ func (r *admissionResponse) addDiagnostic(d *snapshot.Diagnostic) {
 	case d.Severity == snapshot.Error && (r.tolerate == nil || !r.tolerate(problem.VersionKeyOf(d))):
 		r.reject(webhook.Sentence(d))
 		r.invalid = r.invalid || isAboutContent(d)
+		r.deniedByPlatform = r.deniedByPlatform || isPlatformDenial(d)
 	case d.Severity != snapshot.Info:
 		r.warn(webhook.Sentence(d))
 		if d.Code.Class == snapshot.Closed {

@@ -122,7 +122,7 @@ spec:
     {{- if and $.Values.jwksProxy (not $proxy) }}
     {{- $_ := set $env "CHANCERY_JWKS_PROXY" $.Values.jwksProxy }}
     {{- end }}
-    {{- range $name, $value := dict "CHANCERY_TENANCY" $.Values.tenancy "CHANCERY_POLICY_NAMESPACES" (join "," $.Values.platformNamespaces) }}
+    {{- range $name, $value := dict "CHANCERY_TENANCY" $.Values.tenancy "CHANCERY_POLICY_NAMESPACES" (join "," $.Values.platformNamespaces) "CHANCERY_CONTACT" $.Values.contact }}
     {{- if and $value (not $proxy) (not (has $name $defined)) }}{{ $_ := set $env $name $value }}{{ end }}
     {{- end }}
     {{- if $webhook }}
