@@ -2256,6 +2256,41 @@ spec:
               description: For each platform namespace, the kinds of its objects that can affect the tenant's routes.
               type: object
               additionalProperties: {type: array, items: {type: string}}
+            gateways:
+              description: The platform's and the tenant's Gateways that accept routes from this namespace.
+              type: array
+              items:
+                type: object
+                properties:
+                  name: {type: string, description: Its namespace and name.}
+                  addresses: {type: array, items: {type: string}, description: The addresses in its status.}
+                  listeners:
+                    description: The listeners that admit this namespace, and serve a host or port of the tenant.
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name: {type: string, description: The sectionName for a parentRef.}
+                        port: {type: integer, description: Its port.}
+                        protocol: {type: string, description: Its protocol.}
+                        hostname: {type: string, description: 'Its hostname, if it has one.'}
+            ingressClasses:
+              description: The IngressClasses that the tenant can use.
+              type: array
+              items: {type: string}
+            inherited:
+              description: Up to 50 distinct guards and settings that the platform gives to the tenant's routes.
+              type: array
+              items:
+                type: object
+                properties:
+                  field: {type: string, description: 'Name of the setting, as in a RoutePolicy.'}
+                  value: {type: string, description: 'Its value, only for a duration, size or count.'}
+                  from: {type: string, description: The object or policy that sets it.}
+            policies:
+              description: The platform's policies that can match objects in this namespace.
+              type: array
+              items: {type: string}
             installation:
               description: The installation that wrote the report.
               type: object
@@ -2264,7 +2299,7 @@ spec:
                 namespace: {type: string, description: Its namespace.}
                 policies: {type: boolean, description: True if it runs with --policies.}
                 settings:
-                  description: The settings that commands with --cluster inherit.
+                  description: The contact of the platform team, and the settings that commands with --cluster inherit.
                   type: object
                   additionalProperties: {type: string}
 ---

@@ -200,18 +200,18 @@ func (c composer) listeners(before map[string]any) []any {
 }
 
 // addresses returns the addresses from the translation, or else the published ones.
-func (c composer) addresses() []any {
-	out := []any{}
+func (c composer) addresses() []map[string]string {
+	out := []map[string]string{}
 	for _, a := range c.want.Status.Addresses {
-		out = append(out, map[string]any{"type": a.Type, "value": a.Value})
+		out = append(out, map[string]string{"type": a.Type, "value": a.Value})
 	}
 	var published []struct{ IP, Hostname string }
 	if len(out) == 0 && json.Unmarshal([]byte(c.want.Addresses), &published) == nil {
 		for _, p := range published {
 			if p.IP != "" {
-				out = append(out, map[string]any{"type": "IPAddress", "value": p.IP})
+				out = append(out, map[string]string{"type": "IPAddress", "value": p.IP})
 			} else {
-				out = append(out, map[string]any{"type": "Hostname", "value": p.Hostname})
+				out = append(out, map[string]string{"type": "Hostname", "value": p.Hostname})
 			}
 		}
 	}

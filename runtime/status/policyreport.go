@@ -20,6 +20,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/classes"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
+	"github.com/chancery-gateway/chancery/runtime/internal/cluster/tenantreport"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
@@ -209,7 +210,11 @@ func syncReports[T any](ctx context.Context, w *Writer, kind string, resource sc
 			report = timed.withTimes(stored, time.Now())
 		}
 		if !exists || toJSON(stored) != toJSON(report) {
-			err = errors.Join(err, applyReport(ctx, client.Namespace(namespace), resource.GroupVersion().WithKind(kind), name, report))
+			applyErr := applyReport(ctx, client.Namespace(namespace), resource.GroupVersion().WithKind(kind), name, report)
+			err = errors.Join(err, applyErr)
+			if kind == tenantreport.Kind && isUndeclaredField(applyErr) { // The other reports would fail too.
+				return err
+			}
 		}
 	}
 	return err

@@ -2,13 +2,24 @@ package status
 
 import (
 	"context"
+	"maps"
 	"reflect"
+	"slices"
+	"strings"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/teamview"
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/tenantreport"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/translators/ir"
 )
+
+// maxReportPause bounds the time by which an expensive computation of TenantReports delays the next.
+const maxReportPause = 10 * time.Second
 
 // grants returns the active tenants, or nil.
 func (o Observation) grants() *tenancy.Grants {
@@ -22,20 +33,84 @@ func (o Observation) grants() *tenancy.Grants {
 func (w *Writer) writeTenantReports(ctx context.Context) {
 	self := tenantreport.Installation{ID: w.options.ID, Namespace: w.options.Namespace, Settings: w.options.Settings}
 	self.Policies = w.options.HasPolicySources
+	var builder teamview.Builder
 	var observed *Observation
+	var addresses map[snapshot.Ref][]string
 	var last map[string]tenantreport.Report
 	var synced time.Time
-	for wakeup.Sleep(ctx, reportInterval) {
+	elected := time.Now()
+	pause := reportInterval
+	for wakeup.Sleep(ctx, pause) {
 		wanted := last
-		if o := w.latest.Load(); o != observed {
-			observed, wanted = o, tenantreport.Build(o.Snapshot, o.grants(), self, w.options.PlatformNamespaces...)
+		started := time.Now()
+		o := w.latest.Load()
+		// A load balancer gets its address without a new observation.
+		current, isPending := w.gatewayAddresses(o)
+		if isPending && time.Since(elected) < maxReportPause { // A new leader would remove the addresses, and then add them again.
+			continue
 		}
+		if o != observed || !maps.EqualFunc(current, addresses, slices.Equal) {
+			observed = o
+			addresses = current
+			// All parts come from one observation. With separate schedules, one edit would write a report twice.
+			wanted = tenantreport.Build(o.Snapshot, o.grants(), self, w.options.PlatformNamespaces...)
+			builder.Complete(wanted, teamview.Input{ID: w.options.ID, Result: o.Result, Policies: o.Policies, Addresses: addresses})
+		}
+		// In a large cluster with constant edits, computing the reports takes about a tenth of a core.
+		pause = max(reportInterval, min(9*time.Since(started), maxReportPause))
 		if reflect.DeepEqual(wanted, last) && time.Since(synced) < reportResync {
 			continue
 		}
 		last, synced = wanted, time.Now()
-		if err := syncReports(ctx, w, tenantreport.Kind, tenantreport.Resource, wanted); err != nil && len(wanted) > 0 && ctx.Err() == nil {
+		if err := w.syncTenantReports(ctx, wanted); err != nil && len(wanted) > 0 && ctx.Err() == nil {
 			w.options.Log.Warn("cannot write TenantReports", "error", err)
 		}
 	}
+}
+
+// syncTenantReports leaves out the fields that an old CRD rejects. Each call tries them first, and so finds an upgraded CRD.
+func (w *Writer) syncTenantReports(ctx context.Context, wanted map[string]tenantreport.Report) error {
+	err := syncReports(ctx, w, tenantreport.Kind, tenantreport.Resource, wanted)
+	if !isUndeclaredField(err) {
+		return err
+	}
+	reduced := make(map[string]tenantreport.Report, len(wanted))
+	for namespace, r := range wanted {
+		r.View = tenantreport.View{}
+		reduced[namespace] = r
+	}
+	return syncReports(ctx, w, tenantreport.Kind, tenantreport.Resource, reduced)
+}
+
+// isUndeclaredField reports whether server-side apply has rejected a field that the CRD lacks. That error has no reason of its own.
+func isUndeclaredField(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "field not declared in schema")
+}
+
+// gatewayAddresses returns the addresses for the status of each Gateway, or nil if there are no tenants. isPending means that a
+// Gateway's Service has not been reconciled yet.
+func (w *Writer) gatewayAddresses(o *Observation) (all map[snapshot.Ref][]string, isPending bool) {
+	if o.grants() == nil {
+		return nil, false
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	all = map[snapshot.Ref][]string{}
+	for gateway := range o.Snapshot.List(api.KindGateway) {
+		s := serving.FindStatus(o.Statuses, gateway.Ref)
+		if s == nil {
+			continue
+		}
+		outcomes := map[snapshot.Ref]Outcome{s.Object: {Status: s, Addresses: w.addresses}}
+		w.addClusterState(outcomes, []*ir.Status{s})
+		outcome, isKnown := outcomes[s.Object]
+		if !isKnown {
+			isPending = true
+			continue
+		}
+		for _, address := range (composer{want: outcome}).addresses() {
+			all[s.Object] = append(all[s.Object], address["value"])
+		}
+	}
+	return all, isPending
 }

@@ -2062,10 +2062,62 @@ spec:
           properties:
             apiVersion:
               type: string
+            gateways:
+              description: The platform's and the tenant's Gateways that accept routes from this namespace.
+              items:
+                properties:
+                  addresses:
+                    description: The addresses in its status.
+                    items:
+                      type: string
+                    type: array
+                  listeners:
+                    description: The listeners that admit this namespace, and serve a host or port of the tenant.
+                    items:
+                      properties:
+                        hostname:
+                          description: Its hostname, if it has one.
+                          type: string
+                        name:
+                          description: The sectionName for a parentRef.
+                          type: string
+                        port:
+                          description: Its port.
+                          type: integer
+                        protocol:
+                          description: Its protocol.
+                          type: string
+                      type: object
+                    type: array
+                  name:
+                    description: Its namespace and name.
+                    type: string
+                type: object
+              type: array
             grants:
               description: The active part of the Tenant's spec. namespaces includes the selected namespaces.
               type: object
               x-kubernetes-preserve-unknown-fields: true
+            ingressClasses:
+              description: The IngressClasses that the tenant can use.
+              items:
+                type: string
+              type: array
+            inherited:
+              description: Up to 50 distinct guards and settings that the platform gives to the tenant's routes.
+              items:
+                properties:
+                  field:
+                    description: Name of the setting, as in a RoutePolicy.
+                    type: string
+                  from:
+                    description: The object or policy that sets it.
+                    type: string
+                  value:
+                    description: Its value, only for a duration, size or count.
+                    type: string
+                type: object
+              type: array
             installation:
               description: The installation that wrote the report.
               properties:
@@ -2081,7 +2133,7 @@ spec:
                 settings:
                   additionalProperties:
                     type: string
-                  description: The settings that commands with --cluster inherit.
+                  description: The contact of the platform team, and the settings that commands with --cluster inherit.
                   type: object
               type: object
             kind:
@@ -2095,6 +2147,11 @@ spec:
                 type: array
               description: For each platform namespace, the kinds of its objects that can affect the tenant's routes.
               type: object
+            policies:
+              description: The platform's policies that can match objects in this namespace.
+              items:
+                type: string
+              type: array
             tenant:
               description: Name of the Tenant.
               type: string

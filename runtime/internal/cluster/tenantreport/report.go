@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic"
+	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -40,6 +41,39 @@ type Report struct {
 	Usage        map[string]int    `json:"usage,omitempty"` // Server-side apply turns an emptied map into an invalid null.
 	// Platform lists, for each platform namespace, the kinds of its objects that can affect the tenant's routes.
 	Platform map[string][]string `json:"platform,omitempty"`
+	View     `json:",inline"`
+}
+
+// View is the part of a report that package teamview computes. The CRD of 0.13 rejects these fields.
+type View struct {
+	Gateways       []Gateway `json:"gateways,omitempty"`
+	IngressClasses []string  `json:"ingressClasses,omitempty"`
+	Inherited      []Setting `json:"inherited,omitempty"`
+	// Policies are the IDs of the platform's policies that match the namespace.
+	Policies []string `json:"policies,omitempty"`
+}
+
+// Gateway accepts the routes of the report's namespace on these listeners. Name is NAMESPACE/NAME.
+type Gateway struct {
+	Name      string     `json:"name"`
+	Addresses []string   `json:"addresses,omitempty"`
+	Listeners []Listener `json:"listeners"`
+}
+
+// Listener has the fields of a Gateway's listener that a route's author needs.
+type Listener struct {
+	Name     gw.SectionName  `json:"name"`
+	Port     gw.PortNumber   `json:"port"`
+	Protocol gw.ProtocolType `json:"protocol"`
+	Hostname *gw.Hostname    `json:"hostname,omitempty"`
+}
+
+// Setting is a setting or guard that the platform gives to at least one of the tenant's routes.
+type Setting struct {
+	Field string `json:"field"`
+	// Value is set only for a duration, size or count.
+	Value string `json:"value,omitempty"`
+	From  string `json:"from"`
 }
 
 // Installation identifies the writer of a report. Settings are its published settings.
