@@ -39,7 +39,7 @@ func TestClusterGuides(t *testing.T) {
 	c := startGuideCluster(t, guides)
 	c.shell.Follow(guidetest.Find(t, guides, guidetest.Install))
 	for _, guide := range guides {
-		if guide.NeedsCluster() && guide.Name != productionGuide {
+		if guide.NeedsCluster() && guide.Name != productionGuide && guide.Name != teamGuide {
 			c.shell.Follow(guide)
 		}
 	}

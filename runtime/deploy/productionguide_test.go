@@ -2,6 +2,7 @@ package deploy_test
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -33,6 +34,7 @@ func TestProductionGuide(t *testing.T) {
 	c.removeWebhooks()
 	c.shell.After = c.react
 	c.shell.Follow(guidetest.Find(t, guides, productionGuide))
+	c.followTeamGuide(guides)
 
 	t.Log("The dashboard and the alerts work in split mode.")
 	c.addMonitoredSite()
@@ -79,6 +81,9 @@ func (c *splitCluster) react(command string) {
 		c.replaceControlPlane()
 		c.removeWebhooks()
 		c.startProxy()
+		// The guide's next upgrade passes this file again, and so sets the values that the guide for teams needs.
+		const values = `{mode: split, contact: "#platform-help", service: {externalTrafficPolicy: Local}}`
+		c.check(os.WriteFile(filepath.Join(c.shell.Dir, "split.yaml"), []byte(values), 0o600))
 	case command == "kubectl apply -f internal.yaml":
 		status := []byte(`{"status": {"loadBalancer": {"ingress": [{"ip": "192.0.2.1"}]}}}`)
 		_, err := c.services.Patch(c.t.Context(), c.internalService().Name, types.MergePatchType, status, metav1.PatchOptions{}, "status")
