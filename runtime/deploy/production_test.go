@@ -91,12 +91,7 @@ func awaitOwnCRDs(t *testing.T, client *kubetest.Client) {
 // newPod prepares a process with the environment and service account of a pod in the namespace name. It does not start it.
 func newPod(t *testing.T, c *kubetest.Cluster, client *kubetest.Client, pod corev1.PodSpec, name string, port, webhookPort int, flags ...string) *release {
 	t.Helper()
-	env := []string{"AMBASSADOR_NAMESPACE=" + name}
-	for _, e := range pod.Containers[0].Env {
-		if e.ValueFrom == nil && e.Name != "HOME" {
-			env = append(env, e.Name+"="+e.Value)
-		}
-	}
+	env := append([]string{"AMBASSADOR_NAMESPACE=" + name}, podEnv(pod)...)
 	config := c.Config()
 	config.Impersonate.UserName = "system:serviceaccount:" + name + ":" + pod.ServiceAccountName
 	client.Allows(config.Impersonate.UserName, "", "watch", "getambassador.io", "mappings")
@@ -111,6 +106,16 @@ func newPod(t *testing.T, c *kubetest.Cluster, client *kubetest.Client, pod core
 	t.Cleanup(func() { out.Close() })
 	r.env, r.stdout = append(r.env, env...), out
 	return r
+}
+
+// podEnv returns the variables of a pod that also apply to a local process.
+func podEnv(pod corev1.PodSpec) (env []string) {
+	for _, e := range pod.Containers[0].Env {
+		if e.ValueFrom == nil && e.Name != "HOME" {
+			env = append(env, e.Name+"="+e.Value)
+		}
+	}
+	return env
 }
 
 // TestProductionOnOldestKubernetes installs a public and an internal gateway with the production values, and uses them as a tenant.

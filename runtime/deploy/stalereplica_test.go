@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -23,6 +24,8 @@ import (
 type replicaService struct {
 	address             string
 	target, connections atomic.Int64
+	// open has the forwarded connections as its keys.
+	open sync.Map
 }
 
 func newReplicaService(t *testing.T, target int) *replicaService {
@@ -47,6 +50,8 @@ func newReplicaService(t *testing.T, target int) *replicaService {
 
 func (s *replicaService) forward(client net.Conn) {
 	defer client.Close()
+	s.open.Store(client, nil) // before it reads the target, so that moveTo misses no connection to the old one
+	defer s.open.Delete(client)
 	replica, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", s.target.Load()))
 	if err != nil {
 		return
@@ -59,9 +64,27 @@ func (s *replicaService) forward(client net.Conn) {
 	_, _ = io.Copy(client, replica)
 }
 
+// moveTo changes the target, and ends the open connections.
+func (s *replicaService) moveTo(target int) {
+	s.target.Store(int64(target))
+	for client := range s.open.Range {
+		client.(net.Conn).Close()
+	}
+}
+
 // newProxy prepares `chancery proxy` with the certificate that the control plane has issued.
 func (s *replicaService) newProxy(t *testing.T, c *kubetest.Cluster, ns string, port int) *gateway {
-	secret := secretdata.Secret{Client: dynamic.NewForConfigOrDie(c.Config()), Namespace: ns, Name: "xds-client"}
+	dir := mountProxyCertificate(t, c, ns, "xds-client")
+	proxy := newGateway(t, c.Config(), port)
+	proxy.args = strings.Fields(fmt.Sprintf("proxy %s --health-address 127.0.0.1 --health-port %d --admin-port %d --ready-port %d "+
+		"--envoy-concurrency 1 --shutdown-grace 0s --fleet-certificate %[5]s/proxy.crt --fleet-key %[5]s/proxy.key --fleet-ca %[5]s/ca.crt",
+		s.address, proxy.health, proxy.admin, porttest.Free(t, 1)[0], dir))
+	return proxy
+}
+
+// mountProxyCertificate waits until the control plane has filled the Secret, and returns a directory with its files.
+func mountProxyCertificate(t *testing.T, c *kubetest.Cluster, ns, name string) string {
+	secret := secretdata.Secret{Client: dynamic.NewForConfigOrDie(c.Config()), Namespace: ns, Name: name}
 	var files map[string][]byte
 	testenv.Eventually(t, "the certificate is issued", func() bool {
 		files, _ = secret.Read(t.Context())
@@ -73,11 +96,7 @@ func (s *replicaService) newProxy(t *testing.T, c *kubetest.Cluster, ns string, 
 			t.Fatal(err)
 		}
 	}
-	proxy := newGateway(t, c.Config(), port)
-	proxy.args = strings.Fields(fmt.Sprintf("proxy %s --health-address 127.0.0.1 --health-port %d --admin-port %d --ready-port %d "+
-		"--envoy-concurrency 1 --shutdown-grace 0s --fleet-certificate %[5]s/proxy.crt --fleet-key %[5]s/proxy.key --fleet-ca %[5]s/ca.crt",
-		s.address, proxy.health, proxy.admin, porttest.Free(t, 1)[0], dir))
-	return proxy
+	return dir
 }
 
 func TestStaleReplicaRemovesNoGuard(t *testing.T) {

@@ -59,6 +59,11 @@ deny contains "the path is retired" if input.route.match.path in data.chancery.r
 func TestHelm4UpgradesFromThePreviousReleaseAndRollsBack(t *testing.T) {
 	t.Parallel()
 	u := installPreviousRelease(t)
+	u.pod = u.startPod()
+	u.findPort(u.pod.gateway)
+	u.pod.port = u.port
+	u.pod.awaitResponse(startupPath, 200, "web")
+	u.pod.startClients(u.responses)
 	u.awaitAccessLog()
 	u.run("kubectl logs", 0)
 
@@ -96,7 +101,7 @@ func TestHelm4UpgradesFromThePreviousReleaseAndRollsBack(t *testing.T) {
 	u.pod.stopClients()
 }
 
-// upgradeCluster is an installation with one replica.
+// upgradeCluster is an installation with one replica of each Deployment.
 type upgradeCluster struct {
 	t       *testing.T
 	cluster *kubetest.Cluster
@@ -114,7 +119,8 @@ type upgradePod struct {
 	clients []func() (wrong int64)
 }
 
-func installPreviousRelease(t *testing.T) *upgradeCluster {
+// installPreviousRelease installs the chart with further flags for Helm, and applies the site. It starts no pod.
+func installPreviousRelease(t *testing.T, flags ...string) *upgradeCluster {
 	address, backendPort := backend(t, "web")
 	u := &upgradeCluster{t: t, cluster: kubetest.Dedicated(t), responses: map[string]int{"/cart": 200, "/admin": 403, "/nothing": 404}}
 	config := u.cluster.Config()
@@ -135,38 +141,56 @@ func installPreviousRelease(t *testing.T) *upgradeCluster {
 
 	u.client.Apply(kubetest.GatewayAPI(t, "gatewayclasses", "gateways", "httproutes"))
 	u.execute("kubectl apply --server-side -f "+released+"/crds.yaml", 0)
-	u.execute("helm install chancery "+released+"/chart --namespace chancery --create-namespace --values "+released+"/"+gatewayAPIValues, 0)
+	install := "helm install chancery " + released + "/chart --namespace chancery --create-namespace --values " + released + "/" + gatewayAPIValues
+	u.execute(install+" "+strings.Join(flags, " "), 0)
 	awaitOwnCRDs(t, u.client)
 	u.client.Apply(upgradedSite)
 	u.client.Apply(fmt.Sprintf(shopEndpoints, backendPort, address))
 	u.client.Apply(fmt.Sprintf(upgradedRoute, "cart"))
 	u.client.Apply(fmt.Sprintf(upgradedRoute, "admin"))
+	return u
+}
 
-	u.pod = u.startPod()
-	p := provisioning{gateway: u.pod.gateway, services: coreclient.NewForConfigOrDie(config).Services("chancery")}
+// findPort waits until the control plane has created the Gateway's Service.
+func (u *upgradeCluster) findPort(controlPlane *gateway) {
+	p := provisioning{gateway: controlPlane, services: coreclient.NewForConfigOrDie(u.cluster.Config()).Services("chancery")}
 	service := p.awaitService("public", func(s corev1.Service) bool { return len(s.Spec.Ports) > 0 })
 	u.port = service.Spec.Ports[0].TargetPort.IntValue()
-	u.pod.port = u.port
-	u.pod.awaitResponse(startupPath, 200, "web")
-	u.pod.startClients(u.responses)
-	return u
 }
 
 // startPod runs the image of the Deployment until it is ready.
 func (u *upgradeCluster) startPod() *upgradePod {
-	t := u.t
-	deployment := u.get("{apiVersion: apps/v1, kind: Deployment, metadata: {name: chancery, namespace: chancery}}")
-	template := podTemplate(t, objectList{deployment}, "chancery").Spec
-	ports := porttest.Free(t, 2)
-	address := fmt.Sprintf("127.89.%d.%d", ports[0]/256, ports[0]%256) // Gateways' bind ports are fixed.
-	pod := newPod(t, u.cluster, u.client, template, "chancery", u.port, ports[1],
-		"--bind-address", address, "--policies", filepath.Join(u.shell.Dir, "deployed"))
-	if strings.Contains(template.Containers[0].Image, ":0.13.0") {
-		pod.program = previousRelease(t)
-	}
+	return &upgradePod{release: u.startEntrypoint(u.podSpec("chancery"), "--bind-address", freeBindAddress(u.t))}
+}
+
+// freeBindAddress returns a loopback address that no other test uses, because Gateways' bind ports are fixed.
+func freeBindAddress(t *testing.T) string {
+	port := porttest.Free(t, 1)[0]
+	return fmt.Sprintf("127.89.%d.%d", port/256, port%256)
+}
+
+// startEntrypoint runs a pod that has the control plane until it is ready.
+func (u *upgradeCluster) startEntrypoint(spec corev1.PodSpec, flags ...string) *release {
+	flags = append(flags, "--policies", filepath.Join(u.shell.Dir, "deployed"))
+	pod := newPod(u.t, u.cluster, u.client, spec, "chancery", u.port, porttest.Free(u.t, 1)[0], flags...)
+	pod.program = u.programOf(spec)
 	pod.start()
 	pod.ready()
-	return &upgradePod{release: pod}
+	return pod
+}
+
+// podSpec returns the pod that a Deployment would start now.
+func (u *upgradeCluster) podSpec(name string) corev1.PodSpec {
+	deployment := u.get("{apiVersion: apps/v1, kind: Deployment, metadata: {name: " + name + ", namespace: chancery}}")
+	return podTemplate(u.t, objectList{deployment}, name).Spec
+}
+
+// programOf returns the binary of the pod's image, which is empty for this version.
+func (u *upgradeCluster) programOf(spec corev1.PodSpec) string {
+	if strings.Contains(spec.Containers[0].Image, ":0.13.0") {
+		return previousRelease(u.t)
+	}
+	return ""
 }
 
 // replacePod is a rolling update. The new pod gets requests as soon as it is ready, and both pods must serve a new route.
@@ -221,8 +245,8 @@ func (u *upgradeCluster) awaitAccessLog() {
 	u.write("pod.log", requests()+u.pod.log.String())
 }
 
-// run executes the command of the manual's upgrade section that starts with prefix.
-func (u *upgradeCluster) run(prefix string, exit int) string {
+// run executes the command of the manual's upgrade section that starts with prefix, with further flags.
+func (u *upgradeCluster) run(prefix string, exit int, flags ...string) string {
 	u.t.Helper()
 	_, section, _ := strings.Cut(u.read("../../docs/reference/install.md"), "\n## Upgrade\n")
 	section, _, _ = strings.Cut(section, "\n## ")
@@ -232,7 +256,7 @@ func (u *upgradeCluster) run(prefix string, exit int) string {
 	}
 	packageDir, err := os.Getwd()
 	u.check(err)
-	command = strings.ReplaceAll(command, "runtime/deploy", packageDir)
+	command = strings.ReplaceAll(command, "runtime/deploy", packageDir) + " " + strings.Join(flags, " ")
 	return u.execute(regexp.MustCompile(`^kubectl logs [^>]*`).ReplaceAllString(command, "cat pod.log "), exit)
 }
 
