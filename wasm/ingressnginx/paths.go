@@ -97,8 +97,8 @@ func (l *location) rewrite() {
 // wholePathPattern returns a pattern with the groups of the location's path, which matches the whole path of a request.
 func (l *location) wholePathPattern() string { return "(?i)^(?:" + l.path.Path + ").*" }
 
-// ownHost does not match the start of another variable, such as $hostname.
-var ownHost = regexp.MustCompile(`^\$host\b`)
+// ownHost matches $host only if it is the whole host, unlike in $hostname or $host.cdn.example. Its group is the next character.
+var ownHost = regexp.MustCompile(`^\$host([:/$]|$)`)
 
 // parseRewrite translates the target of a rewrite directive. The pattern must match the whole path. The result has a scheme if
 // the target is a URL.
@@ -109,7 +109,7 @@ func parseRewrite(pattern, target string) (sdk.Redirect, error) {
 		return to, err
 	}
 	if scheme, rest, _ := strings.Cut(target, "://"); scheme == "http" || scheme == "https" {
-		rest = ownHost.ReplaceAllString(rest, "")
+		rest = ownHost.ReplaceAllString(rest, "$1")
 		end := strings.IndexAny(rest+"/", "/$")
 		host, port, _ := strings.Cut(rest[:end], ":")
 		number, err := strconv.ParseUint(cmp.Or(port, "0"), 10, 16)
