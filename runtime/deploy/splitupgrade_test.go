@@ -3,6 +3,7 @@ package deploy_test
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -89,7 +90,7 @@ func (u *splitUpgrade) rollOut(name, program string) {
 
 func (u *splitUpgrade) startControlPlane() *controlPlanePod {
 	spec, port := u.podSpec("chancery-control-plane"), porttest.Free(u.t, 1)[0]
-	flags := append(spec.Containers[0].Args[1:], "--bind-address", u.address, fmt.Sprint("--fleet-address=127.0.0.1:", port))
+	flags := slices.Concat(spec.Containers[0].Args[1:], []string{"--bind-address", u.address, fmt.Sprint("--fleet-address=127.0.0.1:", port)})
 	return &controlPlanePod{release: u.startEntrypoint(spec, flags...), fleetPort: port}
 }
 
