@@ -2286,7 +2286,7 @@ spec:
                 properties:
                   field: {type: string, description: 'Name of the setting, as in a RoutePolicy.'}
                   value: {type: string, description: 'Its value, only for a duration, size or count.'}
-                  from: {type: string, description: The object or policy that sets it.}
+                  from: {type: string, description: The object that sets it.}
             policies:
               description: The platform's policies that can match objects in this namespace.
               type: array

@@ -2111,7 +2111,7 @@ spec:
                     description: Name of the setting, as in a RoutePolicy.
                     type: string
                   from:
-                    description: The object or policy that sets it.
+                    description: The object that sets it.
                     type: string
                   value:
                     description: Its value, only for a duration, size or count.
