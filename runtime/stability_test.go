@@ -153,12 +153,22 @@ func fieldsBelow(path string, node any) []string {
 
 func commandsAndFlags(_ *testing.T, page string) (names []string) {
 	// A command has its own flags in a table, and the shared ones in a line.
-	flagLists := regexp.MustCompile("(?m)^\\| `-[^|]*|^\\[Input flags\\].*")
+	rows := regexp.MustCompile("(?m)^\\| `-[^|]*")
+	line := regexp.MustCompile(`(?m)^\[Input flags\].*`)
 	flag := regexp.MustCompile(`--[\w-]+`)
-	for _, section := range strings.Split(page, "\n## chancery ")[1:] {
+	inTables := func(text string) []string {
+		return flag.FindAllString(strings.Join(rows.FindAllString(text, -1), " "), -1)
+	}
+	sections := strings.Split(page, "\n## chancery ")
+	for _, section := range sections[1:] {
 		command, body, _ := strings.Cut(section, "\n")
 		names = append(names, "chancery "+command)
-		for _, name := range flag.FindAllString(strings.Join(flagLists.FindAllString(body, -1), " "), -1) {
+		shared := flag.FindAllString(line.FindString(body), -1)
+		if strings.Contains(line.FindString(body), ": all") {
+			excepted := shared
+			shared = slices.DeleteFunc(inTables(sections[0]), func(name string) bool { return slices.Contains(excepted, name) })
+		}
+		for _, name := range append(inTables(body), shared...) {
 			names = append(names, "chancery "+command+" "+name)
 		}
 	}

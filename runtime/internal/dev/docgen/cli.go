@@ -38,7 +38,7 @@ func CLI(root *cobra.Command) string {
 		})
 		p.flags(own)
 		if len(names) > 0 {
-			p.block("[Input flags](#input-flags): %s", code(names...))
+			p.block("[Input flags](#input-flags): %s", inputFlagList(names, shared))
 		}
 		if c.HasExample() {
 			p.block("```sh%s\n```", strings.ReplaceAll("\n"+c.Example, "\n  ", "\n"))
@@ -69,6 +69,24 @@ func inputFlags(commands []*cobra.Command) map[string]*pflag.Flag {
 		})
 	}
 	return shared
+}
+
+// inputFlagList lists the names, or the other shared flags if those are fewer.
+func inputFlagList(names []string, shared map[string]*pflag.Flag) string {
+	var others []string
+	for _, f := range shared {
+		if !slices.Contains(names, "--"+f.Name) {
+			others = append(others, "--"+f.Name)
+		}
+	}
+	slices.Sort(others)
+	switch {
+	case len(others) == 0:
+		return "all"
+	case len(others) < len(names):
+		return "all except " + code(others...)
+	}
+	return code(names...)
 }
 
 func (p *page) flags(flags []*pflag.Flag) {

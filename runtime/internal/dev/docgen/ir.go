@@ -36,14 +36,15 @@ func (p *page) irNode(name string, node *jsonschema.Schema) {
 	if node.Properties == nil {
 		return
 	}
-	p.table("Field", "Type", "Description")
+	var rows []fieldRow
 	for field := node.Properties.Oldest(); field != nil; field = field.Next() {
 		label := code(field.Key)
 		if slices.Contains(node.Required, field.Key) {
 			label = "**" + label + "**"
 		}
-		p.row(label, irType(field.Value), prose(field.Value.Description))
+		rows = append(rows, fieldRow{label, irType(field.Value), describe(field.Key, field.Value.Description)})
 	}
+	p.fieldTable(rows)
 }
 
 func irType(s *jsonschema.Schema) string {

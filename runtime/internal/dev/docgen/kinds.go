@@ -18,9 +18,10 @@ import (
 // RoutePolicy has its own page.
 func Kinds(streams ...[]byte) (kinds, routePolicy string, err error) {
 	p := newPage("Kinds", "Chancery provides the CRDs in the first table. Field tables describe `spec` in the newest version.\n"+
+		"Each kind of `getambassador.io` also has `ambassador_id`, which lists the installations that the object is for. Its default is `[\"default\"]`.\n"+
 		"[Wasm modules](wasm-modules.md) can add more kinds.")
 	p.table("Kind", "Group", "Versions", "Scope")
-	details, provided := &page{}, map[snapshot.GroupKind]bool{}
+	details, provided := &page{listed: map[string]listedField{}}, map[snapshot.GroupKind]bool{}
 	for _, stream := range streams {
 		for document := range strings.SplitSeq(string(stream), "\n---\n") {
 			var crd apiextensions.CustomResourceDefinition
@@ -42,7 +43,10 @@ func Kinds(streams ...[]byte) (kinds, routePolicy string, err error) {
 			} else {
 				details.block("## %s", strings.TrimSpace(kind+"\n\n"+prose(cmp.Or(newest.Description, newest.Properties["spec"].Description))))
 				details.table("Field", "Type", "Description")
-				details.fields("", newest.Properties["spec"])
+				details.kind = kind
+				spec := newest.Properties["spec"]
+				delete(spec.Properties, "ambassador_id") // The introduction has it.
+				details.fields("", spec)
 			}
 			p.row("["+kind+"]("+link+")", code(crd.Spec.Group), code(versions...), string(crd.Spec.Scope))
 		}
@@ -74,13 +78,55 @@ func (p *page) fields(path string, s apiextensions.JSONSchemaProps) {
 		if slices.Contains(s.Required, name) {
 			kind += " (required)"
 		}
-		cell := code(at)
-		if p.fieldAnchors {
-			cell = fmt.Sprintf(`<a id="%s"></a>%s`, pathToAnchor.Replace(strings.ToLower(at)), cell)
+		description := describe(name, field.Description)
+		if same := p.withSameMembers(at, field); same != "" {
+			// Links to the omitted members lead to this row.
+			p.row(p.anchor(at)+p.anchorsBelow(at, field)+code(at), kind, description+" It has the fields of "+same+".")
+			continue
 		}
-		p.row(cell, kind, prose(field.Description))
+		p.row(p.anchor(at)+code(at), kind, description)
 		p.fields(at, field)
 	}
+}
+
+type listedField struct{ kind, path string }
+
+// withSameMembers names an earlier field whose members have the same schema. Without one, it records this field and returns "".
+func (p *page) withSameMembers(path string, s apiextensions.JSONSchemaProps) string {
+	element, _ := elementOf(s)
+	object := cmp.Or(element, &s)
+	if len(object.Properties) < 2 { // One row is as short as the reference to it.
+		return ""
+	}
+	key := (&apiextensions.JSONSchemaProps{Properties: object.Properties, Required: object.Required}).String()
+	first, isListed := p.listed[key]
+	switch {
+	case !isListed:
+		p.listed[key] = listedField{p.kind, path}
+		return ""
+	case first.kind == p.kind:
+		return code(first.path)
+	}
+	return fmt.Sprintf("[%s's](#%s) %s", first.kind, strings.ToLower(first.kind), code(first.path))
+}
+
+func (p *page) anchor(path string) string {
+	if !p.fieldAnchors {
+		return ""
+	}
+	return fmt.Sprintf(`<a id="%s"></a>`, pathToAnchor.Replace(strings.ToLower(path)))
+}
+
+func (p *page) anchorsBelow(path string, s apiextensions.JSONSchemaProps) string {
+	if element, _ := elementOf(s); element != nil {
+		return p.anchorsBelow(path, *element)
+	}
+	var anchors strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(s.Properties)) {
+		at := path + "." + name
+		anchors.WriteString(p.anchor(at) + p.anchorsBelow(at, s.Properties[name]))
+	}
+	return anchors.String()
 }
 
 // elementOf returns the schema of the elements of a list or map, or nil, and the path step that selects them.

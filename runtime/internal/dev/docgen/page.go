@@ -3,6 +3,7 @@ package docgen
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 )
 
@@ -11,6 +12,10 @@ type page struct {
 	strings.Builder
 	// fieldAnchors makes each row of fields a link target. Paths must then be unique on the page.
 	fieldAnchors bool
+	// kind is the heading above the next rows of fields, on a page with several kinds.
+	kind string
+	// listed has the first field with each set of members, by their schema.
+	listed map[string]listedField
 }
 
 func newPage(title, introduction string) *page {
@@ -33,8 +38,38 @@ func (p *page) row(cells ...string) {
 	p.WriteString("|\n")
 }
 
+type fieldRow struct{ label, kind, description string }
+
+// fieldTable adds a table of fields. Neighbors of one type share a row if they have no description.
+func (p *page) fieldTable(rows []fieldRow) {
+	p.table("Field", "Type", "Description")
+	var labels []string
+	for i, r := range rows {
+		labels = append(labels, r.label)
+		continues := i+1 < len(rows) && rows[i+1].kind == r.kind && r.description+rows[i+1].description == ""
+		if !continues {
+			p.row(strings.Join(labels, ", "), r.kind, r.description)
+			labels = nil
+		}
+	}
+}
+
 // prose escapes plain text for a table cell, and drops the backquotes that mark a flag's value type.
 var prose = strings.NewReplacer("\n", " ", "`", "", "*", `\*`, "<", "&lt;").Replace
+
+// predicate matches the rest of "port is the port to bind" and of "grpc uses HTTP/2", but not of "Name of the header".
+var predicate = regexp.MustCompile(`(?s)^(?:(?:is|are) ((?:an?|the|for|how|where|shorthand|set|[a-z]{3,}ed) .+)|([a-z]{2,}s .+))$`)
+
+// describe returns the prose of a field's description. A Go comment starts with the field's name, which the row already has.
+func describe(name, description string) string {
+	subject, rest, _ := strings.Cut(description, " ")
+	match := predicate.FindStringSubmatch(rest)
+	if !strings.EqualFold(subject, name) || match == nil {
+		return prose(description)
+	}
+	text := match[1] + match[2]
+	return prose(strings.ToUpper(text[:1]) + text[1:])
+}
 
 // code formats the non-empty values as a list of code spans.
 func code(values ...string) string {

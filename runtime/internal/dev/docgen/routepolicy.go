@@ -14,7 +14,7 @@ import (
 func routePolicyFields(spec apiextensions.JSONSchemaProps) string {
 	p := newPage("RoutePolicy fields", "These are the fields of a [RoutePolicy's](route-policy.md) `spec`.\n"+
 		"The anchor of a field is its path in lower case, with hyphens, such as `#apikey-from-header`.")
-	p.fieldAnchors = true
+	p.fieldAnchors, p.listed = true, map[string]listedField{}
 	for _, name := range slices.Sorted(maps.Keys(spec.Properties)) {
 		field := spec.Properties[name]
 		p.block("## %s\n\nType: %s. %s", name, typeOf(field), prose(field.Description))
