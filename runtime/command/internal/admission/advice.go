@@ -4,7 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
+	"github.com/chancery-gateway/chancery/runtime/webhook"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
@@ -19,6 +20,7 @@ const (
 
 // addAdvice explains the effect of a rejection on the rest of a sync.
 func (r *admissionResponse) addAdvice(q *admissionRequest) {
+	r.dropFollowUps()
 	switch {
 	case r.Allowed:
 	case q.DryRun && !r.invalid:
@@ -29,19 +31,38 @@ func (r *admissionResponse) addAdvice(q *admissionRequest) {
 	}
 }
 
-// addContact ends the denial of a platform's policy with the contact, if there is one.
-func (a *Reviewer) addContact(r *admissionResponse) {
-	if r.Allowed || !r.deniedByPlatform {
+// dropFollowUps removes the warnings that an object is missing, if it is only missing because of the rejected change.
+func (r *admissionResponse) dropFollowUps() {
+	if r.Allowed {
 		return
 	}
-	if contact := a.config().Settings.Contact; contact != "" {
+	isFollowUp := map[string]bool{}
+	for _, d := range r.added {
+		isFollowUp[webhook.Sentence(&d)] = true
+	}
+	for _, d := range reportformat.WithoutFollowUps(r.added, r.added) {
+		delete(isFollowUp, webhook.Sentence(&d))
+	}
+	r.Warnings = slices.DeleteFunc(r.Warnings, func(text string) bool { return isFollowUp[text] })
+}
+
+// addContact ends a rejection by a platform's policy with the contact, if there is one.
+func (a *Reviewer) addContact(r *admissionResponse) {
+	if r.Allowed {
+		return
+	}
+	switch contact := a.config().Settings.Contact; {
+	case contact == "":
+	case r.deniedByPlatform:
 		r.Status.Message += "\nIf you cannot comply, ask the platform team for a PolicyException: " + contact
+	case r.rejectedByPlatform:
+		r.Status.Message += "\nThe platform team's contact: " + contact
 	}
 }
 
-// isPlatformDenial is false for a tenant's own Policy, whose ID is "TENANT/NAME".
-func isPlatformDenial(d *snapshot.Diagnostic) bool {
-	return d.Code == engine.CodeDenied && !strings.Contains(d.Policy, "/")
+// isOfPlatformPolicy is false for a tenant's own Policy, whose ID is "TENANT/NAME".
+func isOfPlatformPolicy(d *snapshot.Diagnostic) bool {
+	return d.Policy != "" && !strings.Contains(d.Policy, "/")
 }
 
 // isGuardWithTargets reports whether a document, which may be invalid, is a RoutePolicy that selects the targets of a guard.

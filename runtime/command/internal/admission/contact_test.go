@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 )
@@ -30,5 +31,31 @@ func TestContactEndsOnlyTheDenialOfAPlatformPolicy(t *testing.T) {
 				t.Errorf("allowed is %t with %q", allowed, text)
 			}
 		})
+	}
+}
+
+func TestContactEndsTheFailureOfAPlatformPolicy(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	c.reviewer.config().Settings.Contact = "#help"
+	c.store(routeRule(`deny contains "no" if to_number(input.origin.name) > 0`))
+	route := c.json(httpRoutes.route("name: web, namespace: shop", "/"))
+	allowed, text := c.send(&admissionRequest{UID: "u", Operation: "CREATE", Object: route})
+	if allowed || !strings.HasSuffix(text, "contact: #help") || strings.Contains(text, "PolicyException") {
+		t.Errorf("allowed is %t with %q", allowed, text)
+	}
+}
+
+func TestDeniedRoutePolicyGetsNoWarningThatItsTargetIsMissing(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, httpRoutes.route("name: web, namespace: shop", "/"))
+	c.store(routeRule(`deny contains "too many" if input.route.retries.attempts > 3`))
+	const policy = `{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: retries, namespace: shop}, spec: {retry: {attempts: 5},
+ targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: web}, {group: gateway.networking.k8s.io, kind: HTTPRoute, name: typo}]}}`
+	request, _ := json.Marshal(admissionReview{Kind: "AdmissionReview", Request: &admissionRequest{UID: "u", Operation: "CREATE", Object: c.json(policy)}})
+	response, _, err := c.reviewer.Review(t.Context(), false, request)
+	text := string(response)
+	if !strings.Contains(text, "too many") || strings.Contains(text, "shop/web does not exist") || !strings.Contains(text, "shop/typo does not exist") {
+		t.Errorf("got %s and %v", text, err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	policy "github.com/chancery-gateway/chancery/policies/api"
+	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gatewayschema"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/runtime/modules"
@@ -59,8 +60,10 @@ type admissionResponse struct {
 	// reasons are the lines of the rejection. invalid means that one of them does not depend on other objects.
 	reasons []string
 	invalid bool
-	// deniedByPlatform means that one of the reasons is the denial of a platform's policy.
-	deniedByPlatform bool
+	// rejectedByPlatform means that one of the reasons comes from a platform's policy, and deniedByPlatform that it is a denial.
+	rejectedByPlatform, deniedByPlatform bool
+	// added are the diagnostics behind the reasons and warnings.
+	added []snapshot.Diagnostic
 	// oldViolations are the results of admission policies that reject the edit only if it extends the object.
 	oldViolations []snapshot.Diagnostic
 	// heldDenials are those that reject the edit only if it takes a guard from a served route.
@@ -134,11 +137,15 @@ func (r *admissionResponse) warn(text string) {
 
 // addDiagnostic rejects the object for an error that is not tolerated, and adds a warning for other errors and for warnings.
 func (r *admissionResponse) addDiagnostic(d *snapshot.Diagnostic) {
+	r.added = append(r.added, *d)
 	switch {
 	case d.Severity == snapshot.Error && (r.tolerate == nil || !r.tolerate(problem.VersionKeyOf(d))):
 		r.reject(webhook.Sentence(d))
 		r.invalid = r.invalid || isAboutContent(d)
-		r.deniedByPlatform = r.deniedByPlatform || isPlatformDenial(d)
+		if isOfPlatformPolicy(d) {
+			r.rejectedByPlatform = true
+			r.deniedByPlatform = r.deniedByPlatform || d.Code == engine.CodeDenied
+		}
 	case d.Severity != snapshot.Info:
 		r.warn(webhook.Sentence(d))
 		if d.Code.Class == snapshot.Closed {
