@@ -108,6 +108,8 @@ func TestTenantReportHasNothingOfOtherTeamsAndNoSecretValues(t *testing.T) {
 		"{name: wide, port: 8081, protocol: HTTP, hostname: '*.example.com'" + open,
 		"{name: shared, port: 8082, protocol: HTTP, hostname: api.example.com" + open,
 		"{name: db, port: 5432, protocol: TCP" + open,
+		"{name: calls, port: 8089, protocol: HTTP, allowedRoutes: {namespaces: {from: All}, kinds: [{kind: GRPCRoute}]}}",
+		"{name: marker-passthrough, port: 8091, protocol: TLS, tls: {mode: Passthrough}, hostname: api.example.com" + open,
 		"{name: marker-host, port: 8081, protocol: HTTP, hostname: marker.example.com" + open,
 		"{name: marker-port, port: 6379, protocol: TCP" + open,
 		"{name: marker-invalid, port: 8083, protocol: example.com/other" + open,
@@ -143,7 +145,8 @@ func TestTenantReportHasNothingOfOtherTeamsAndNoSecretValues(t *testing.T) {
 	}
 	expectLines(t, []string{toJSON(shop.Gateways)}, `[{"name":"default/g","addresses":["192.0.2.1"],"listeners":[`+
 		`{"name":"wide","port":8081,"protocol":"HTTP","hostname":"*.example.com"},`+
-		`{"name":"shared","port":8082,"protocol":"HTTP","hostname":"api.example.com"},{"name":"db","port":5432,"protocol":"TCP"}]},`+
+		`{"name":"shared","port":8082,"protocol":"HTTP","hostname":"api.example.com"},{"name":"db","port":5432,"protocol":"TCP"},`+
+		`{"name":"calls","port":8089,"protocol":"HTTP","kinds":["GRPCRoute"]}]},`+
 		`{"name":"shop/own","addresses":["192.0.2.1"],"listeners":[{"name":"own","port":8090,"protocol":"HTTP","hostname":"shop.example.com"}]}]`)
 	expectLines(t, shop.IngressClasses, "c")
 	expectLines(t, shop.Policies, "all", "selected")
@@ -153,12 +156,12 @@ func TestTenantReportHasNothingOfOtherTeamsAndNoSecretValues(t *testing.T) {
 		"RoutePolicy/default/defaults localRateLimit.requests 100",
 		"RoutePolicy/default/defaults localRateLimit.unit Minute",
 		"ConfigMap/default/chancery-defaults circuitBreaker.maxRequests 700",
+		"RoutePolicy/default/defaults retry.attempts 2",
+		"RoutePolicy/default/defaults timeouts.request 15s",
 		"RoutePolicy/default/defaults requestHeaders.set.x-token",
 		"RoutePolicy/default/defaults responseHeaders.set.attempts",
-		"RoutePolicy/default/defaults retry.attempts 2",
-		"RoutePolicy/default/defaults retry.conditions",
-		"RoutePolicy/default/login skipAuthenticationFrom",
-		"RoutePolicy/default/defaults timeouts.request 15s")
+		"RoutePolicy/default/defaults retry",
+		"RoutePolicy/default/login skipAuthenticationFrom")
 }
 
 func TestTenantReportAndWarningNameOnlyGrantedGateways(t *testing.T) {
@@ -194,6 +197,22 @@ func TestTenantReportAndWarningNameOnlyGrantedGateways(t *testing.T) {
 	}
 }
 
+func TestWarningNamesFewGatewaysThatAcceptTheKind(t *testing.T) {
+	t.Parallel()
+	c := newTeams(t)
+	c.addTeam("shop", "")
+	c.put("Gateway default/a gatewayClassName: c, listeners: [{name: http, port: 8082, protocol: HTTP, allowedRoutes: {namespaces: {from: All}, kinds: [{kind: GRPCRoute}]}}]")
+	for i, name := range []string{"b", "c", "d", "public"} {
+		c.put(fmt.Sprintf("Gateway default/%s gatewayClassName: c, listeners: [{name: http, port: %d, protocol: HTTP, %s}]", name, 8083+i, allNamespaces))
+	}
+	c.put(strings.Replace(application("shop", "web", "/"), "name: g,", "name: pubilc,", 1))
+	route := snapshot.Ref{Group: gatewayGroup, Kind: "HTTPRoute", Namespace: "shop", Name: "web"}
+	got := newDeriver().refreshed(c.observe()).wanted[route].missingParents
+	if !strings.Contains(got, "routes: default/public, default/b, default/c, others in the TenantReport)") {
+		t.Errorf("the warning is %q", got)
+	}
+}
+
 func TestInheritedSettingsFollowTheirSources(t *testing.T) {
 	t.Parallel()
 	c := newTeams(t)
@@ -203,6 +222,10 @@ func TestInheritedSettingsFollowTheirSources(t *testing.T) {
 		{forAllTeams("z", "backend: {connectTimeout: 1s}"), "RoutePolicy/default/z backend.connectTimeout 1s"},
 		{forAllTeams("z", "backend: {connectTimeout: 2s}"), "RoutePolicy/default/z backend.connectTimeout 2s"},
 		{"RoutePolicy shop/own targetSelectors: [{kinds: [HTTPRoute]}], backend: {connectTimeout: 2s}", ""},
+		{forAllTeams("z", "cors: {allowOrigins: ['https://a.test']}"), "RoutePolicy/default/z cors"},
+		{forAllTeams("z", "response: {status: 403}"), "RoutePolicy/default/z response"},
+		{forAllTeams("z", "basicAuth: {secretRef: {name: missing}}"), ""},
+		{forAllTeams("z", "timeouts: {request: 15s}"), "RoutePolicy/default/z timeouts.request 15s"},
 	} {
 		c.put(step.object)
 		if got := strings.Join(inheritedLines(c.reports()["shop"]), "\n"); got != step.want {
@@ -220,8 +243,8 @@ func TestInheritedSettingsFollowTheirSources(t *testing.T) {
 	c.put("Gateway default/db gatewayClassName: c, listeners: [{name: db, port: 5432, protocol: TCP, "+allNamespaces+"}]",
 		"TCPRoute shop/db parentRefs: [{name: db, namespace: default}], rules: [{backendRefs: [{name: web, port: 80}]}]",
 		"RoutePolicy default/db targetRefs: [{group: gateway.networking.k8s.io, kind: Gateway, name: db, sectionName: db}], ipAllow: [192.0.2.0/24]")
-	if got := inheritedLines(c.reports()["shop"]); len(got) != 50 || got[0] != "RoutePolicy/default/db ipAllow" {
-		t.Errorf("want 50 settings that start with the guard, got %q", got)
+	if got := inheritedLines(c.reports()["shop"]); len(got) != 50 || got[0] != "RoutePolicy/default/db ipAllow" || !strings.HasSuffix(got[1], "15s") {
+		t.Errorf("want 50 settings that start with the guard and the timeout, got %q", got)
 	}
 }
 

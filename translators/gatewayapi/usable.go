@@ -11,12 +11,12 @@ import (
 	"github.com/chancery-gateway/chancery/translators/emissary"
 )
 
-// UsableListeners returns the listeners of a Gateway that accept routes from a tenant's namespace within the tenant's grants. The
-// Gateway must be the platform's or the tenant's, and its class must belong to the installation id. The tenant may read the result:
-// any other listener or Gateway could name another team.
-func UsableListeners(v *snapshot.View, grants *tenancy.Grants, id, namespace string, gateway *snapshot.Object) (usable []gw.Listener) {
+// UsableListeners returns the listeners of a Gateway that accept a tenant's route within the tenant's grants. A route without a
+// kind stands for all routes of its namespace. The Gateway must be the platform's or the tenant's, and its class must belong to the
+// installation id. The tenant may read the result: any other listener or Gateway could name another team.
+func UsableListeners(v *snapshot.View, grants *tenancy.Grants, id string, route snapshot.Ref, gateway *snapshot.Object) (usable []gw.Listener) {
 	spec, isGateway := gateway.Spec.(*gw.GatewaySpec)
-	tenant := grants.Owner(namespace).Tenant
+	tenant := grants.Owner(route.Namespace).Tenant
 	if !isGateway || tenant == nil || !isGranted(grants, tenant, gateway) {
 		return nil
 	}
@@ -24,11 +24,20 @@ func UsableListeners(v *snapshot.View, grants *tenancy.Grants, id, namespace str
 		return nil
 	}
 	for _, l := range spec.Listeners {
-		if servesTenant(grants, tenant, &l) && allowsNamespace(v, &l, gateway, namespace) {
+		if servesTenant(grants, tenant, &l) && allowsNamespace(v, &l, gateway, route.Namespace) && allowsKind(&l, route.GroupKind()) {
 			usable = append(usable, l)
 		}
 	}
 	return usable
+}
+
+func allowsKind(l *gw.Listener, kind snapshot.GroupKind) bool {
+	if kind.Kind == "" {
+		return true
+	}
+	isKind := func(k gw.RouteGroupKind) bool { return string(k.Kind) == kind.Kind }
+	isAllowed := l.AllowedRoutes == nil || len(l.AllowedRoutes.Kinds) == 0 || slices.ContainsFunc(l.AllowedRoutes.Kinds, isKind)
+	return isAllowed && slices.Contains(routeKindsByProtocol[l.Protocol], kind)
 }
 
 func isGranted(grants *tenancy.Grants, t *tenancy.Tenant, gateway *snapshot.Object) bool {
@@ -49,6 +58,7 @@ func servesTenant(grants *tenancy.Grants, t *tenancy.Tenant, l *gw.Listener) boo
 		return owner == t
 	}
 	overlaps := func(host string) bool { return hostname.Overlaps(name, host) }
-	sharesHost := func(p tenancy.Path) bool { return overlaps(p.Host) }
+	// A TLSRoute takes a whole host, so a granted path is of no use there.
+	sharesHost := func(p tenancy.Path) bool { return l.Protocol != gw.TLSProtocolType && overlaps(p.Host) }
 	return slices.ContainsFunc(t.Hosts, overlaps) || slices.ContainsFunc(t.Paths, sharesHost)
 }

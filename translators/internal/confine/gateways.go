@@ -2,6 +2,7 @@ package confine
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -28,18 +29,18 @@ func checkGateway(t *tenancy.Tenant, o *snapshot.Object) *violation {
 	if !limitsGateways(t) || o == nil {
 		return nil
 	}
-	gateway, path := o.Ref, "metadata.name"
+	gateway, field := o.Ref, "metadata.name"
 	switch spec := o.Spec.(type) {
 	case *gw.GatewaySpec:
 	case *gw.ListenerSetSpec:
-		gateway, path = gatewayapi.ParentGateway(o, spec), "spec.parentRef"
+		gateway, field = gatewayapi.ParentGateway(o, spec), "spec.parentRef"
 	default:
 		return nil
 	}
 	if listed(t.Gateways, gateway.Namespace, gateway.Name) {
 		return nil
 	}
-	return &violation{codeGateway, path, fmt.Sprintf("%s is not granted to %s", gateway, t), "use " + grantedGateways(t)}
+	return &violation{codeGateway, field, fmt.Sprintf("%s is not granted to %s", gateway, t), "use " + grantedGateways(t)}
 }
 
 func grantedGateways(t *tenancy.Tenant) string {
@@ -77,6 +78,9 @@ func (c *confinement) routesOnGrantedGateways(f *ir.Fragments) ([]*ir.RouteFragm
 	return routes, streams
 }
 
+// maxSuggestions leaves room for other warnings in the response of the admission webhook.
+const maxSuggestions = 3
+
 // suggestGateways adds the tenant's usable Gateways to the warnings about a parent Gateway that does not exist, because a tenant
 // may not list the platform's.
 func (c *confinement) suggestGateways() {
@@ -84,17 +88,25 @@ func (c *confinement) suggestGateways() {
 		if !c.isAboutMissingGateway(&d) {
 			continue
 		}
-		var names []string
+		var similar, others []string
 		for o := range c.view.List(api.KindGateway) {
 			if o.Assumed { // A command has synthesized it for another parentRef.
 				continue
 			}
-			if len(gatewayapi.UsableListeners(c.view, c.grants, c.AmbassadorID, c.object.Namespace, o)) > 0 {
-				names = append(names, o.Namespace+"/"+o.Name)
+			switch name := o.Namespace + "/" + o.Name; {
+			case len(gatewayapi.UsableListeners(c.view, c.grants, c.AmbassadorID, c.object.Ref, o)) == 0:
+			case api.DidYouMean(path.Base(d.Detail), []string{o.Name}) != "":
+				similar = append(similar, name)
+			default:
+				others = append(others, name)
 			}
 		}
+		names := slices.Concat(similar, others)
 		if len(names) == 0 {
 			return
+		}
+		if len(names) > maxSuggestions {
+			names = append(names[:maxSuggestions], "others in the TenantReport")
 		}
 		c.result.Diagnostics = slices.Clone(c.result.Diagnostics) // They belong to the front end's fragments.
 		c.result.Diagnostics[i].Help = "set namespace and name to a Gateway that accepts the tenant's routes: " + strings.Join(names, ", ")

@@ -2078,6 +2078,11 @@ spec:
                         hostname:
                           description: Its hostname, if it has one.
                           type: string
+                        kinds:
+                          description: The route kinds, if it limits them.
+                          items:
+                            type: string
+                          type: array
                         name:
                           description: The sectionName for a parentRef.
                           type: string

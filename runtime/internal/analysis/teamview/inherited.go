@@ -29,6 +29,9 @@ var quantities = strings.Fields(`retry.attempts retry.backoff retry.maxBodyBytes
 	backend.idleTimeout backend.maxConnectionLifetime backend.slowStart
 	backend.tcpKeepalive.idleTime backend.tcpKeepalive.interval backend.tcpKeepalive.probes`)
 
+// listedByMember are the fields whose members are independent settings.
+var listedByMember = []string{"backend", "requestHeaders", "responseHeaders"}
+
 var guards = v1alpha1.FieldNames(v1alpha1.ClassGuard)
 
 // inheritance has the inherited settings of a tenant, and the nodes of the program that they were computed from. An unchanged
@@ -62,7 +65,7 @@ func (b *Builder) update(r *translators.Result) {
 			var settings []plan.Setting
 			switch n := node.(type) {
 			case *ir.Route:
-				settings = describer.Route(n)
+				settings = slices.DeleteFunc(describer.Route(n), func(s plan.Setting) bool { return isClosingResponse(n, s) })
 			case stream:
 				settings = describer.Stream(n.listener, n.chain)
 			default:
@@ -124,6 +127,11 @@ func nodesByTenant(p *ir.Program, grants *tenancy.Grants) map[string]nodeSet {
 	return all
 }
 
+// isClosingResponse reports whether s describes the error with which the gateway closes r. Its source has written no such field.
+func isClosingResponse(r *ir.Route, s plan.Setting) bool {
+	return r.Rejects() && !r.HasPolicyResponse() && strings.HasPrefix(s.Field, "response.")
+}
+
 // isPlatformSource is false for a default, and for a Secret, whose name is not for teams. The setting that refers to a Secret has
 // its own source.
 func isPlatformSource(source snapshot.Ref, grants *tenancy.Grants) bool {
@@ -140,26 +148,23 @@ func published(s plan.Setting, from string) tenantreport.Setting {
 	if s.Effect == plan.Limit || slices.Contains(quantities, field) {
 		return tenantreport.Setting{Field: field, Value: s.Value, From: from}
 	}
-	// The other fields of a guard count as one, because a login alone has a dozen of them.
-	return tenantreport.Setting{Field: cmp.Or(guardOf(field), field), From: from}
-}
-
-// guardOf returns "jwt" for "jwt.providers.issuer", and "" for a field outside the guards.
-func guardOf(field string) string {
-	name, _, _ := strings.Cut(field, ".")
-	if slices.Contains(guards, name) {
-		return name
+	// The other members of a field count as one, because a login alone has a dozen of them, and some exist only in the IR.
+	if name, _, _ := strings.Cut(field, "."); !slices.Contains(listedByMember, name) {
+		field = name
 	}
-	return ""
+	return tenantreport.Setting{Field: field, From: from}
 }
 
-// guardsFirst keeps the guards in a list that is cut off.
+// guardsFirst keeps the guards in a list that is cut off, and then the values.
 func guardsFirst(a, b tenantreport.Setting) int {
 	rank := func(s tenantreport.Setting) int {
-		if guardOf(s.Field) != "" {
+		switch name, _, _ := strings.Cut(s.Field, "."); {
+		case slices.Contains(guards, name):
 			return 0
+		case s.Value != "":
+			return 1
 		}
-		return 1
+		return 2
 	}
 	return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Field, b.Field), cmp.Compare(a.From, b.From), cmp.Compare(a.Value, b.Value))
 }

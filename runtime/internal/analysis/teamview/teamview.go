@@ -80,9 +80,9 @@ func (in Input) usableGateways(namespace string, candidates []*snapshot.Object) 
 			continue
 		}
 		gateway := tenantreport.Gateway{Name: o.Namespace + "/" + o.Name, Addresses: in.Addresses[o.Ref]}
-		for _, l := range gatewayapi.UsableListeners(view, in.Result.Intermediate.Grants, in.ID, namespace, o) {
+		for _, l := range gatewayapi.UsableListeners(view, in.Result.Intermediate.Grants, in.ID, snapshot.Ref{Namespace: namespace}, o) {
 			if acceptsRoutes(status, l.Name) {
-				gateway.Listeners = append(gateway.Listeners, tenantreport.Listener{Name: l.Name, Port: l.Port, Protocol: l.Protocol, Hostname: l.Hostname})
+				gateway.Listeners = append(gateway.Listeners, publishedListener(&l))
 			}
 		}
 		if len(gateway.Listeners) > 0 {
@@ -90,6 +90,16 @@ func (in Input) usableGateways(namespace string, candidates []*snapshot.Object) 
 		}
 	}
 	return usable
+}
+
+func publishedListener(l *gw.Listener) tenantreport.Listener {
+	out := tenantreport.Listener{Name: l.Name, Port: l.Port, Protocol: l.Protocol, Hostname: l.Hostname}
+	if l.AllowedRoutes != nil {
+		for _, k := range l.AllowedRoutes.Kinds {
+			out.Kinds = append(out.Kinds, k.Kind)
+		}
+	}
+	return out
 }
 
 func acceptsRoutes(gateway *ir.Status, listener gw.SectionName) bool {

@@ -58,6 +58,7 @@ spec:
                         port: {type: integer, description: Its port.}
                         protocol: {type: string, description: Its protocol.}
                         hostname: {type: string, description: 'Its hostname, if it has one.'}
+                        kinds: {type: array, items: {type: string}, description: 'The route kinds, if it limits them.'}
             ingressClasses:
               description: The IngressClasses that the tenant can use.
               type: array

@@ -66,6 +66,8 @@ type Listener struct {
 	Port     gw.PortNumber   `json:"port"`
 	Protocol gw.ProtocolType `json:"protocol"`
 	Hostname *gw.Hostname    `json:"hostname,omitempty"`
+	// Kinds is set if allowedRoutes limits the kinds.
+	Kinds []gw.Kind `json:"kinds,omitempty"`
 }
 
 // Setting is a setting or guard that the platform gives to at least one of the tenant's routes.
