@@ -188,7 +188,7 @@ func (t *translation) selectListeners(owner, gateway *snapshot.Object, all []gw.
 			continue
 		}
 		anySelected = true
-		if !t.allowsKind(s) {
+		if !allowsKind(s, t.object.GroupKind()) {
 			continue
 		}
 		anyAllowsKind = true
@@ -244,9 +244,8 @@ func describeSelection(ref *ir.ParentRef) string {
 	return s
 }
 
-// allowsKind reports whether the listener allows routes of the object's kind.
-func (t *translation) allowsKind(s *gw.Listener) bool {
-	kind := t.object.GroupKind()
+// allowsKind reports whether the listener allows routes of the kind.
+func allowsKind(s *gw.Listener, kind snapshot.GroupKind) bool {
 	if !slices.Contains(routeKindsByProtocol[s.Protocol], kind) {
 		return false
 	}

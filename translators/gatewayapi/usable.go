@@ -24,20 +24,12 @@ func UsableListeners(v *snapshot.View, grants *tenancy.Grants, id string, route 
 		return nil
 	}
 	for _, l := range spec.Listeners {
-		if servesTenant(grants, tenant, &l) && allowsNamespace(v, &l, gateway, route.Namespace) && allowsKind(&l, route.GroupKind()) {
+		takesKind := route.Kind == "" || allowsKind(&l, route.GroupKind())
+		if takesKind && servesTenant(grants, tenant, &l) && allowsNamespace(v, &l, gateway, route.Namespace) {
 			usable = append(usable, l)
 		}
 	}
 	return usable
-}
-
-func allowsKind(l *gw.Listener, kind snapshot.GroupKind) bool {
-	if kind.Kind == "" {
-		return true
-	}
-	isKind := func(k gw.RouteGroupKind) bool { return string(k.Kind) == kind.Kind }
-	isAllowed := l.AllowedRoutes == nil || len(l.AllowedRoutes.Kinds) == 0 || slices.ContainsFunc(l.AllowedRoutes.Kinds, isKind)
-	return isAllowed && slices.Contains(routeKindsByProtocol[l.Protocol], kind)
 }
 
 func isGranted(grants *tenancy.Grants, t *tenancy.Tenant, gateway *snapshot.Object) bool {
