@@ -100,11 +100,17 @@ func (c *collector) backendSettings(backends []ir.WeightedCluster, namespace str
 // ofBackend separates a field from the name of its backend.
 const ofBackend = " of "
 
+// FieldWithoutBackend returns the field without the name of a backend, which it has if a route's backends differ in it.
+func (s Setting) FieldWithoutBackend() string {
+	field, _, _ := strings.Cut(s.Field, ofBackend)
+	return field
+}
+
 // fieldsPerBackend returns the fields that have the name of a backend, without that name.
 func fieldsPerBackend(settings []Setting) textSet {
 	fields := textSet{}
 	for _, s := range settings {
-		if field, _, hasBackend := strings.Cut(s.Field, ofBackend); hasBackend {
+		if field := s.FieldWithoutBackend(); field != s.Field {
 			fields.add(field)
 		}
 	}

@@ -144,7 +144,7 @@ func isPlatformSource(source snapshot.Ref, grants *tenancy.Grants) bool {
 // published returns the part of a setting that a team may read.
 func published(s plan.Setting, from string) tenantreport.Setting {
 	// Without the name of the backend, a new canary does not change the report.
-	field, _, _ := strings.Cut(s.Field, " of ")
+	field := s.FieldWithoutBackend()
 	if s.Effect == plan.Limit || slices.Contains(quantities, field) {
 		return tenantreport.Setting{Field: field, Value: s.Value, From: from}
 	}
