@@ -231,8 +231,10 @@ func (r *Report) changedRoutes() (items []item) {
 	}
 	for _, c := range r.Routes {
 		// A new canary's paragraph names the route that loses a share.
-		isDescribed := hasSettings[c.Object] || isPeer[c.Object] && c.HasSameSpec && len(c.Lost) == 0
-		if c.Change == compare.Changed && isDescribed || hasParagraph[c.Object] {
+		isOnlyPeer := isPeer[c.Object] && c.HasSameSpec && len(c.Lost) == 0
+		isDescribed := hasSettings[c.Object] || isOnlyPeer
+		isDescribedChange := c.Change == compare.Changed && isDescribed
+		if isDescribedChange || hasParagraph[c.Object] {
 			if c.DeletedClass.Name == "" {
 				continue
 			}

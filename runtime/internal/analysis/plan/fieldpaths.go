@@ -14,7 +14,7 @@ func isBelow(field, parent string) bool {
 // findAny returns the first field of a space-separated list that a document has.
 func findAny(document any, prefix, fields string) (path string, exists bool) {
 	for field := range strings.FieldsSeq(fields) {
-		if path, exists = find(document, prefix+field); exists {
+		if path, exists := find(document, prefix+field); exists {
 			return path, true
 		}
 	}

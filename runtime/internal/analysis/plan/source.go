@@ -297,7 +297,8 @@ func (d *Describer) routeSource(s Setting) Source {
 	}
 	if path, exists := d.ownField(o.route, o.field); exists {
 		// A Mapping's tls only names a TLSContext, and a translator puts the backends of canaries into the rules of an Ingress.
-		isReference := path == "spec.tls" || own.Kind == "Ingress" && path == "spec.rules"
+		isIngressRule := own.Kind == "Ingress" && path == "spec.rules"
+		isReference := path == "spec.tls" || isIngressRule
 		return Source{Object: own, Field: path, By: d.mergedBy(own, o.field), isImplied: isReference}
 	}
 	if source, exists := d.policyResponseSource(o.route, o.field); exists {
