@@ -3,9 +3,7 @@ package wasm
 import (
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/chancery-gateway/chancery/wasm/fault"
@@ -86,25 +84,6 @@ func newModuleHistory(h *Host, s Spec) *moduleHistory {
 	mh := &moduleHistory{host: h, spec: s, wakeups: make(chan struct{}, 1), rejected: map[rejectionKey]rejection{}}
 	mh.ctx, mh.cancel = context.WithCancel(h.ctx)
 	return mh
-}
-
-// specFingerprint hashes the source and every field of the spec that affects the module's behavior.
-func specFingerprint(s *Spec) [sha256.Size]byte {
-	from := ""
-	if s.Source != nil {
-		from = fmt.Sprintf("%T %s", s.Source, s.Source)
-	}
-	text, err := json.Marshal(struct {
-		From string
-		Spec
-	}{From: from, Spec: Spec{
-		Name: s.Name, Digest: s.Digest, Phases: s.Phases, Grant: s.Grant, Settings: s.Settings, Failure: s.Failure,
-		Priority: s.Priority, Interpreter: s.Interpreter, Fresh: s.Fresh, Shadow: s.Shadow, Force: s.Force,
-	}})
-	if err != nil { // the settings are not valid JSON, and are rejected later
-		text = fmt.Append(nil, err, s.Settings)
-	}
-	return sha256.Sum256(text)
 }
 
 func (mh *moduleHistory) start() {
