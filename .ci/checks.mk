@@ -6,9 +6,9 @@ ACTIONLINT_VERSION := 1.7.12
 # The linters above cannot read the compiled packages of a newer Go.
 LINT_GO := go1.26
 # The released commits, whose exported Go API must keep working.
-RELEASES := c4752e7 bda368b e7dacba3 f5a302e3 0e00aea1 bf11dd74 3dbe85b0 0fa94501 68154118 24ab4c92 3032c010 601d114b d53cd28d adad952c
+RELEASES := c4752e7 bda368b e7dacba3 f5a302e3 0e00aea1 bf11dd74 3dbe85b0 0fa94501 68154118 24ab4c92 3032c010 601d114b d53cd28d adad952c 68aac356
 # golangci-lint reports only the lines that changed since this commit.
-LINT_BASE := adad952c
+LINT_BASE := 68aac356
 VULN_DB ?= https://vuln.go.dev
 
 STATICCHECK := $(CACHE)/bin/staticcheck-$(STATICCHECK_VERSION)

@@ -176,7 +176,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
       - name: chancery
-        image: chancery:0.15.0-dev
+        image: chancery:0.16.0-dev
         args: [entrypoint, --shutdown-delay=10s, --shutdown-grace=30s, --state-dir=/var/lib/chancery]
         env:
         - name: AMBASSADOR_NAMESPACE

@@ -24,9 +24,9 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// previousRelease returns the binary of 0.14.0. .ci/previous-release puts its chart and CRDs next to it.
+// previousRelease returns the binary of 0.15.0. .ci/previous-release puts its chart and CRDs next to it.
 func previousRelease(t *testing.T) string {
-	return kubetest.Program(t, "chancery", "chancery-adad952c")
+	return kubetest.Program(t, "chancery", "chancery-68aac356")
 }
 
 // upgradedSite has a route without a guard, and one that rejects the test's client.
@@ -215,7 +215,7 @@ func (u *upgradeCluster) podSpec(name string) corev1.PodSpec {
 
 // programOf returns the binary of the pod's image, which is empty for this version.
 func (u *upgradeCluster) programOf(spec corev1.PodSpec) string {
-	if strings.Contains(spec.Containers[0].Image, ":0.14.0") {
+	if strings.Contains(spec.Containers[0].Image, ":0.15.0") {
 		return previousRelease(u.t)
 	}
 	return ""

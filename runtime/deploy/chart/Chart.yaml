@@ -2,7 +2,7 @@ apiVersion: v2
 name: chancery
 description: A control plane for Envoy that replaces Emissary-ingress and accepts the values of its chart
 type: application
-version: 0.15.0-dev
-appVersion: 0.15.0-dev
+version: 0.16.0-dev
+appVersion: 0.16.0-dev
 kubeVersion: ">=1.29.0-0"
 keywords: [envoy, ingress, gateway, emissary]
