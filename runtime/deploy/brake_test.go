@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/chancery-gateway/chancery/runtime/deploy"
@@ -79,7 +80,7 @@ func TestReplicasHoldRevisions(t *testing.T) {
 	p.awaitResponse("/version/", 404, "")
 }
 
-// The webhook and the gateway name a Translator's change alike, and a new pod does not take its module for a first installation.
+// The webhook loads no Wasm module, so the gateway holds it. A new pod does not take that module for a first installation.
 func TestTranslatorIsHeldUntilConfirmed(t *testing.T) {
 	c, client, ns, port := newFixture(t)
 	definitions, err := deploy.OwnDefinitions()
@@ -103,23 +104,7 @@ func TestTranslatorIsHeldUntilConfirmed(t *testing.T) {
 		return fmt.Sprintf(`{apiVersion: chancery.dev/v1alpha1, kind: Translator, metadata: {name: close, namespace: %s, annotations: {chancery.dev/confirm-withdrawal: %q}},
  spec: {source: {file: %q}, grant: {phases: [xds], reads: ["*"], writes: [{kind: "*"}], namespaces: ["*"]}}}`, ns, confirmed, module)
 	}
-	var id string
-	testenv.Eventually(t, "the webhook rejects the Translator", func() bool {
-		_, err := author.try(kubetest.Objects(t, []byte(translator("")))[0])
-		id = changeID.FindString(fmt.Sprint(err))
-		return id != ""
-	})
-	if _, err := author.try(kubetest.Objects(t, []byte(translator(id)))[0]); err != nil {
-		t.Fatal(err)
-	}
-
-	client.Delete(author.hook)
-	defer client.Apply(author.hook) // The cleanup deletes it.
-	testenv.Eventually(t, "the webhook is off", func() bool {
-		_, err := author.try(kubetest.Objects(t, []byte(translator("")))[0])
-		return err == nil
-	})
-	client.Apply(translator(""))
+	author.Apply(translator(""))
 	(&replicaPair{t: t, ns: ns}).awaitStored("modules", "_held", ns+"/close")
 	g.awaitResponse("/m/", 200, "")
 
@@ -128,8 +113,50 @@ func TestTranslatorIsHeldUntilConfirmed(t *testing.T) {
 		t.Fatal(err)
 	}
 	g.start()
-	unready := regexp.MustCompile(`not ready: a required Wasm module.*would stop 1 of 1 served routes.*` + id)
+	unready := regexp.MustCompile(`not ready: a required Wasm module.*would stop 1 of 1 served routes.*`)
 	testenv.Eventually(t, "the new pod holds the module", func() bool { return unready.MatchString(g.log.String()) })
-	client.Apply(translator(id))
+	client.Apply(translator(changeID.FindString(unready.FindString(g.log.String()))))
 	g.awaitResponse("/m/", 410, "")
+}
+
+// A URL in an unstored Translator would receive the token of any Secret in the platform's namespace.
+func TestReviewFetchesNoSourceButMeasuresInlineRego(t *testing.T) {
+	c, client, ns, port := newFixture(t)
+	definitions, err := deploy.OwnDefinitions()
+	if err != nil {
+		t.Fatal(err)
+	}
+	client.Apply(string(definitions))
+	g, author := guarded(t, c, client, ns, port, "--max-withdrawn-percent", "50", "--shutdown-grace", "0s")
+	var fetches atomic.Int64
+	web := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if strings.Contains(r.URL.Path, ".wasm") {
+			fetches.Add(1)
+		}
+	}))
+	defer web.Close()
+	client.Apply(fmt.Sprintf(`{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: m, namespace: %s}, spec: {hostname: "*", prefix: /m/, service: %q}}`, ns, web.URL))
+	g.awaitResponse("/m/", 200, "")
+	review := func(confirmed, spec string) error {
+		_, err := author.try(kubetest.Objects(t, fmt.Appendf(nil, `{apiVersion: chancery.dev/v1alpha1, kind: Translator,
+ metadata: {name: close, namespace: %s, annotations: {chancery.dev/confirm-withdrawal: %q}}, spec: {%s}}`, ns, confirmed, spec))[0])
+		return err
+	}
+
+	const closeAll = `package chancery.translate.close
+mutate contains {"op": "set", "path": "/virtualHosts/0/routes", "value": [{"match": {"prefix": "/"}, "directResponse": {"status": 410}}]}`
+	inline := fmt.Sprintf(`source: {rego: %q}, grant: {namespaces: ["*"], writes: [{kind: xds/envoy.config.route.v3.RouteConfiguration, fields: [/virtualHosts]}]}`, closeAll)
+	var id string
+	testenv.Eventually(t, "the webhook rejects the inline Rego", func() bool {
+		id = changeID.FindString(fmt.Sprint(review("", inline)))
+		return id != ""
+	})
+	if err := review(id, inline); err != nil {
+		t.Error(err)
+	}
+	remote := fmt.Sprintf(`source: {http: %q}, sha256: "%064d", grant: {phases: [ir], namespaces: ["*"]}`, web.URL+"/m.wasm", 0)
+	if err := review("", remote); err != nil {
+		t.Error(err)
+	}
+	testenv.Same(t, "fetches", fetches.Load(), 0)
 }

@@ -63,7 +63,7 @@ spec: {cidr: 127.0.0.0/8}`)},
 	for _, o := range rendered(t, "edge", "default", "moduleKinds: [{apiGroup: example.com, resources: [apps, allowlists], status: true}]") {
 		hooks, _ := o.Object["webhooks"].([]any)
 		for _, hook := range hooks {
-			hook.(map[string]any)["clientConfig"] = map[string]any{"url": fmt.Sprintf("https://127.0.0.1:%d/webhooks/admission", ports[1])}
+			hook.(map[string]any)["clientConfig"] = map[string]any{"url": fmt.Sprintf("https://127.0.0.1:%d", ports[1])}
 		}
 		if hooks != nil || strings.Contains(o.GetKind(), "Role") {
 			if _, err := client.TryApply(o); err != nil {

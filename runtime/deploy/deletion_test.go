@@ -53,17 +53,7 @@ func TestDeletionsReportEffects(t *testing.T) {
 	}
 	client.Apply(string(definitions))
 	g, author := guarded(t, c, client, ns, port)
-	rules := installedRules(t)
-	for _, o := range kubetest.Objects(t, []byte(author.hook)) {
-		if o.GetKind() == "ValidatingWebhookConfiguration" {
-			hooks, _, _ := unstructured.NestedSlice(o.Object, "webhooks")
-			hooks[0].(map[string]any)["rules"] = rules
-			if err := unstructured.SetNestedSlice(o.Object, hooks, "webhooks"); err != nil {
-				t.Fatal(err)
-			}
-			client.Apply(asJSON(t, o.Object))
-		}
-	}
+	author.editHook(func(hook map[string]any) { hook["rules"] = installedRules(t) })
 	shop := author.object("v3alpha1", "Host", "shop", `hostname: shop.example.com, requestPolicy: {insecure: {action: Route}}`)
 	for _, o := range []*unstructured.Unstructured{shop, author.object("v3alpha1", "Mapping", "a", `hostname: shop.example.com, prefix: /a/, service: "http://127.0.0.1:1"`)} {
 		if _, err := author.TryApply(o); err != nil {

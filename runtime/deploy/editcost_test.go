@@ -159,7 +159,10 @@ func (e *editedCluster) operations(g *gateway) []operation {
 	}
 	review := func(t testing.TB) func() {
 		a := guard(t, e.cluster, e.Client, e.ns, e.ports[2])
-		e.Apply(strings.Replace(a.hook, "[getambassador.io,", "[gateway.networking.k8s.io, getambassador.io,", 1))
+		a.editHook(func(hook map[string]any) {
+			rule := hook["rules"].([]any)[0].(map[string]any)
+			rule["apiGroups"] = append(rule["apiGroups"].([]any), "gateway.networking.k8s.io")
+		})
 		time.Sleep(time.Second) // the API server loads the change in the background
 		return func() {
 			e.version++

@@ -62,7 +62,7 @@ webhooks:
   admissionReviewVersions: [v1]
   sideEffects: None
   timeoutSeconds: 30
-  clientConfig: {url: "https://127.0.0.1:%d/webhooks/admission"}
+  clientConfig: {url: "https://127.0.0.1:%d"}
   matchConditions: [{name: skip-markers, expression: "request.name != 'marker'"}]
   rules:
   - {apiGroups: ["*"], apiVersions: ["*"], operations: [CREATE, UPDATE, DELETE], resources: [httproutes, ingresses, routepolicies]}

@@ -31,7 +31,8 @@ const productionValues = "chart/values-production.yaml"
 type release struct {
 	*gateway
 	// accessLog is the file that receives Envoy's standard output.
-	accessLog string
+	accessLog   string
+	webhookPort int
 }
 
 // installRelease installs the chart with the production values in the namespace of the same name, and starts its pod.
@@ -65,8 +66,7 @@ func startPod(t *testing.T, c *kubetest.Cluster, client *kubetest.Client, all ob
 		if strings.HasSuffix(o.GetKind(), "WebhookConfiguration") {
 			for _, item := range o.Object["webhooks"].([]any) {
 				hook := item.(map[string]any)
-				path, _, _ := unstructured.NestedString(hook, "clientConfig", "service", "path")
-				hook["clientConfig"], hook["timeoutSeconds"] = map[string]any{"url": fmt.Sprintf("https://127.0.0.1:%d%s", ports[1], path)}, int64(30)
+				hook["clientConfig"], hook["timeoutSeconds"] = map[string]any{"url": fmt.Sprint("https://127.0.0.1:", ports[1])}, int64(30)
 			}
 			client.Delete(asJSON(t, o.Object))
 			client.Apply(asJSON(t, o.Object))
@@ -96,7 +96,7 @@ func newPod(t *testing.T, c *kubetest.Cluster, client *kubetest.Client, pod core
 	config.Impersonate.UserName = "system:serviceaccount:" + name + ":" + pod.ServiceAccountName
 	client.Allows(config.Impersonate.UserName, "", "watch", "getambassador.io", "mappings")
 	client.Allows(config.Impersonate.UserName, name, "update", "coordination.k8s.io", "leases")
-	r := &release{accessLog: filepath.Join(t.TempDir(), "access.log")}
+	r := &release{accessLog: filepath.Join(t.TempDir(), "access.log"), webhookPort: webhookPort}
 	flags = append(flags, "--shutdown-delay", "0s", "--snapshot-address=", "--webhook-address", fmt.Sprint("127.0.0.1:", webhookPort))
 	r.gateway = newGateway(t, config, port, flags...)
 	out, err := os.Create(r.accessLog)

@@ -24,7 +24,7 @@ func BenchmarkRelease(b *testing.B) {
 	e.Apply(forbiddenPath)
 	g := e.start(b)
 	a := guard(b, e.cluster, e.Client, e.ns, e.ports[2])
-	e.Apply(strings.NewReplacer("timeoutSeconds: 30", "timeoutSeconds: 5", "failurePolicy: Fail", "failurePolicy: Ignore").Replace(a.hook))
+	a.editHook(func(hook map[string]any) { hook["timeoutSeconds"], hook["failurePolicy"] = int64(5), "Ignore" })
 	g.awaitIdle() // The API server loads the change meanwhile.
 
 	var wrong atomic.Int64

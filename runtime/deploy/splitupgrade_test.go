@@ -39,7 +39,7 @@ func TestHelm4UpgradesSplitModeAndRollsBack(t *testing.T) {
 	u.pod.awaitResponse(startupPath, 200, "web") // The first control plane is ready before the Gateway has its port.
 	u.startClients()
 
-	u.expectChangesOfThisRelease(append(u.unpublishedFlags(u.control.gateway), "--traffic-attribution", "--policies", "deployed")...)
+	u.expectChangesOfThisRelease("--policies", "deployed")
 
 	values, err := filepath.Abs(productionValues)
 	u.check(err)
@@ -85,6 +85,7 @@ func (u *splitUpgrade) rollOut(name, program string) {
 	u.service.target.Store(int64(next.fleetPort))
 	old.stop()
 	u.control = next
+	u.awaitReview(next.release)
 	u.addRoute(name + "-both")
 	if next.program != program || u.pod.program != program {
 		u.t.Errorf("the rollout started %q and %q, want %q", next.program, u.pod.program, program)

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -92,12 +93,11 @@ func TestHelm4UpgradesFromThePreviousReleaseAndRollsBack(t *testing.T) {
 	t.Log("All three checks find the route that the upgrade would stop, and pass after the fix.")
 	expectText(t, u.run("chancery check", 1), "the path is retired", "HTTPRoute/shop/cart")
 	expectText(t, u.run("chancery replay", 1), " fails: ", "HTTPRoute/shop/cart", "!HTTPRoute/shop/admin", " 0 undecided")
-	expectText(t, u.diffRunning(1, u.unpublishedFlags(u.pod.gateway)...), "~ forwards -> ", "the path is retired")
+	expectText(t, u.diffRunning(1), "~ forwards -> ", "the path is retired")
 	u.write("policies/chancery/retired/data.yaml", "paths: [/basket]")
 	expectText(t, u.run("chancery check", 0), "4 routes checked", "!INCOMPLETE")
 	expectText(t, u.run("chancery replay", 0), " 0 changed", " 0 undecided")
-	expectText(t, u.diffRunning(0), "pods before version 0.15.0", "--bind-address", "listener.address.socketAddress.address")
-	u.expectChangesOfThisRelease(u.unpublishedFlags(u.pod.gateway)...)
+	u.expectChangesOfThisRelease()
 
 	// Helm 4 uses server-side apply, so it would report a conflict for a field that Chancery writes too.
 	var caBundle string
@@ -105,6 +105,7 @@ func TestHelm4UpgradesFromThePreviousReleaseAndRollsBack(t *testing.T) {
 		caBundle = u.webhookCA()
 		return caBundle != ""
 	})
+	u.awaitReview(u.pod.release)
 	u.run("kubectl apply", 0)
 	releasedStatus := sets.KeySet(u.statusKeys(previousRelease(t)))
 	u.awaitStatusKeys(releasedStatus)
@@ -232,6 +233,7 @@ func (u *upgradeCluster) replacePod(newRoute string) {
 	u.pod.stopClients()
 	u.pod.stop()
 	u.pod = next
+	u.awaitReview(next.release)
 }
 
 func (p *upgradePod) startClients(responses map[string]int) {
@@ -302,11 +304,6 @@ func (u *upgradeCluster) diffRunningCommand(flags []string) string {
 	return strings.Replace(u.manualCommand("curl", flags), "localhost:8001", fmt.Sprint("127.0.0.1:", u.pod.admin), 1)
 }
 
-// unpublishedFlags are the settings of a control plane that 0.14.0 does not publish.
-func (u *upgradeCluster) unpublishedFlags(controlPlane *gateway) []string {
-	return []string{"--bind-address", controlPlane.host, "--health-port", fmt.Sprint(controlPlane.health)}
-}
-
 func (u *upgradeCluster) expectChangesOfThisRelease(flags ...string) {
 	u.t.Helper()
 	var lines []string
@@ -365,6 +362,15 @@ func (u *upgradeCluster) webhookCA() string {
 	bundle, _, err := unstructured.NestedString(o.Object["webhooks"].([]any)[0].(map[string]any), "clientConfig", "caBundle")
 	u.check(err)
 	return bundle
+}
+
+// awaitReview calls the pod's webhook at the stored path. The API server cannot do that, because it reaches no Service here.
+func (u *upgradeCluster) awaitReview(pod *release) {
+	u.t.Helper()
+	testenv.Eventually(u.t, "the pod reviews at the stored path", func() bool {
+		status, _ := call(http.MethodPost, fmt.Sprintf("https://127.0.0.1:%d%s", pod.webhookPort, webhookPaths(u.t, u.client)[0]), policyReview)
+		return status == http.StatusOK
+	})
 }
 
 func (u *upgradeCluster) get(manifest string) *unstructured.Unstructured {

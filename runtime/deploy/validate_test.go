@@ -70,7 +70,7 @@ spec:
 		t.Fatal(hooks, err)
 	}
 	// Services are not reachable in the test cluster.
-	hooks[0].(map[string]any)["clientConfig"] = map[string]any{"url": fmt.Sprintf("https://127.0.0.1:%d/webhooks/admission", at)}
+	hooks[0].(map[string]any)["clientConfig"] = map[string]any{"url": fmt.Sprintf("https://127.0.0.1:%d", at)}
 	if err := unstructured.SetNestedSlice(hook.Object, hooks, "webhooks"); err != nil {
 		t.Fatal(err)
 	}

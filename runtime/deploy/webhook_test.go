@@ -14,6 +14,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
 )
 
@@ -49,7 +50,7 @@ webhooks:
   failurePolicy: Fail
   matchPolicy: Exact
   timeoutSeconds: 30
-  clientConfig: {url: "https://127.0.0.1:%[1]d/webhooks/admission"}
+  clientConfig: {url: "https://127.0.0.1:%[1]d"}
   namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: %[2]s}}
   rules:
   - {apiGroups: [getambassador.io, chancery.dev], apiVersions: ["*"], operations: [CREATE, UPDATE, DELETE], resources: ["*"], scope: Namespaced}
@@ -66,7 +67,7 @@ webhooks:
   matchPolicy: Exact
   reinvocationPolicy: IfNeeded
   timeoutSeconds: 30
-  clientConfig: {url: "https://127.0.0.1:%[1]d/webhooks/mutation"}
+  clientConfig: {url: "https://127.0.0.1:%[1]d"}
   namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: %[2]s}}
   rules: [{apiGroups: [getambassador.io, chancery.dev], apiVersions: ["*"], operations: [CREATE, UPDATE], resources: ["*"], scope: Namespaced}]
 `
@@ -102,7 +103,22 @@ func guard(t testing.TB, c *kubetest.Cluster, client *kubetest.Client, ns string
 	return a
 }
 
-// awaitWebhook waits until the API server calls the webhook. It is trusted only after Chancery has written its CA to the configuration.
+// editHook changes the stored validating webhook. Applying the manifest again would remove the secret path from its URL.
+func (a *author) editHook(edit func(hook map[string]any)) {
+	a.t.Helper()
+	configurations := a.Of(kubetest.Objects(a.t, []byte(a.hook))[0])
+	testenv.Eventually(a.t, "the webhook is edited without a conflict", func() bool {
+		o, err := configurations.Get(a.t.Context(), "chancery", metav1.GetOptions{})
+		if err != nil {
+			return false
+		}
+		edit(o.Object["webhooks"].([]any)[0].(map[string]any))
+		_, err = configurations.Update(a.t.Context(), o, metav1.UpdateOptions{})
+		return err == nil
+	})
+}
+
+// awaitWebhook waits until the API server calls the webhook, for which Chancery must have written its CA and path to the configuration.
 func (a *author) awaitWebhook() {
 	a.t.Helper()
 	kubetest.Eventually(a.t, waitTimeout, "the API server calls the webhook", func(context.Context) bool {

@@ -17,7 +17,7 @@ func TestProbesThroughEnvoy(t *testing.T) {
 	port := porttest.Free(t, 1)[0]
 	start(t, map[string]string{"base.yaml": join(
 		object("Listener", "l", fmt.Sprintf("port: %d, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}", port)),
-		object("Host", "h", `hostname: "*", requestPolicy: {insecure: {action: Route}}`))})
+		object("Host", "h", `hostname: "*", requestPolicy: {insecure: {action: Route}}`))}, "--publish-diagnostics")
 	for _, path := range []string{"/ambassador/v0/check_ready", "/ambassador/v0/check_alive", "/ambassador/v0/diag/"} {
 		testenv.Eventually(t, path+" is answered", func() bool {
 			got, err := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d%s", port, path), "any.example.com", nil)

@@ -20,6 +20,8 @@ import (
 	"testing"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/chancery-gateway/chancery/runtime/command"
 	"github.com/chancery-gateway/chancery/runtime/internal/dev/gatewaytest"
 	"github.com/chancery-gateway/chancery/runtime/report"
@@ -212,7 +214,8 @@ func TestEntryPointsAgree(t *testing.T) {
 					}
 					p.commands(permissive, policies, module)
 					p.server(func() {}, "serve", p.dir)
-					p.server(p.reviews, "entrypoint", "--config-dir", p.dir, "--update-status=false", "--webhook-address", p.webhook)
+					p.server(p.reviews, "entrypoint", "--config-dir", p.dir, "--update-status=false", "--webhook-address", p.webhook,
+						"--webhook-configuration", p.registerWebhook(cluster))
 				})
 			}
 		})
@@ -224,8 +227,10 @@ type parity struct {
 	t               *testing.T
 	dir             string
 	health, webhook string
-	flags           []string
-	want            []diagnostic
+	// reviewURL returns the secret URL of the webhook, once Chancery has set it.
+	reviewURL func() string
+	flags     []string
+	want      []diagnostic
 	// assuming has the objects with a Service that check assumes, and that the other entry points lack.
 	assuming []string
 	// restricted is set if the input matches restrictsOtherObjects.
@@ -331,6 +336,23 @@ func (p *parity) server(then func(), args ...string) {
 	then()
 }
 
+// registerWebhook stores a configuration without rules, and returns its name.
+func (p *parity) registerWebhook(cluster *kubetest.Cluster) string {
+	_, port, _ := net.SplitHostPort(p.webhook)
+	client, name := kubetest.NewClient(p.t, cluster.Config()), "parity-"+port
+	manifest := fmt.Sprintf(`{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration, metadata: {name: %s},
+ webhooks: [{name: admission.chancery.dev, admissionReviewVersions: [v1], sideEffects: None, clientConfig: {url: "https://%s"}}]}`, name, p.webhook)
+	client.Apply(manifest)
+	p.reviewURL = func() string {
+		o, err := client.Of(kubetest.Objects(p.t, []byte(manifest))[0]).Get(p.t.Context(), name, metav1.GetOptions{})
+		if err != nil {
+			p.t.Fatal(err)
+		}
+		return o.Object["webhooks"].([]any)[0].(map[string]any)["clientConfig"].(map[string]any)["url"].(string)
+	}
+	return name
+}
+
 // reviews asks the webhook about every object with an error, and the offline review about one that Envoy may reject.
 func (p *parity) reviews() {
 	s, err := files.Load([]string{p.dir}, nil)
@@ -358,8 +380,8 @@ func (p *parity) reviews() {
 			review := fmt.Appendf(nil, `{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","request":{"uid":"1","operation":"CREATE","object":%s}}`, o.Raw)
 			answers := make([]string, 1)
 			testenv.Eventually(p.t, "the webhook answers", func() bool {
-				answers[0], err = fetch("https://"+p.webhook+"/webhooks/admission?timeout=30s", review)
-				return err == nil && !strings.Contains(answers[0], "cannot determine the effect")
+				answers[0], err = fetch(p.reviewURL()+"?timeout=30s", review)
+				return err == nil && strings.Contains(answers[0], "AdmissionReview") && !strings.Contains(answers[0], "cannot determine the effect")
 			})
 			if isRejectedByEnvoy {
 				out, _ := p.run("check", p.dir, "--admission-review", writeTo(p.t, p.t.TempDir(), "review.json", string(review)))

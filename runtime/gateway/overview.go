@@ -75,7 +75,7 @@ func (g *Gateway) handler() http.Handler {
 		Overview:    func(ctx context.Context) any { return g.overview(ctx) }, Page: page.Handler(g.pageState),
 		Local: func() bool {
 			r := g.pipeline.Result()
-			return r != nil && r.Program.Bootstrap != nil && r.Program.Bootstrap.LocalDiagnostics
+			return r == nil || r.Program.Bootstrap == nil || r.Program.Bootstrap.LocalDiagnostics
 		},
 	})
 	token, err := makeOperatorToken(g.settings.StateDir, g.log)

@@ -60,8 +60,8 @@ func New(o Options) http.Handler {
 	}
 	guarded := func(serve http.HandlerFunc) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
-			if o.Local != nil && o.Local() && !fromLoopback(r) {
-				http.NotFound(w, r)
+			if o.Local != nil && o.Local() && !isFromThisMachine(r) {
+				http.Error(w, "The diagnostics page is served only to this machine. Use kubectl port-forward.", http.StatusNotFound)
 				return
 			}
 			serve(w, r)
@@ -123,9 +123,24 @@ func probe(p Probe) http.HandlerFunc {
 	}
 }
 
-func fromLoopback(r *http.Request) bool {
-	from, err := netip.ParseAddrPort(r.RemoteAddr)
-	return err == nil && from.Addr().Unmap().IsLoopback()
+// listenerKey is the context key of the address that the server is bound to.
+type listenerKey struct{}
+
+func isFromThisMachine(r *http.Request) bool {
+	client, err := netip.ParseAddrPort(r.RemoteAddr)
+	if err != nil {
+		return false
+	}
+	from := client.Addr().Unmap()
+	// With --health-address=192.0.2.1, `chancery status` cannot use loopback.
+	if bound, ok := r.Context().Value(listenerKey{}).(*net.TCPAddr); ok && bound.AddrPort().Addr().Unmap() == from {
+		return true
+	}
+	// Istio's sidecar forwards other pods' connections from 127.0.0.6 to the pod's address.
+	if to, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr); ok && !to.IP.IsLoopback() {
+		return false
+	}
+	return from.IsLoopback()
 }
 
 // Local returns 404 for requests from other machines and for requests that Envoy forwarded.
@@ -136,7 +151,7 @@ func Internal(h http.Handler) http.Handler { return directOnly(h, http.StatusFor
 
 func directOnly(h http.Handler, status int) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		direct := fromLoopback(r)
+		direct := isFromThisMachine(r)
 		for name := range r.Header {
 			direct = direct && !strings.HasPrefix(name, "X-Envoy-") && name != "X-Forwarded-For" && name != "X-Forwarded-Proto"
 		}
@@ -151,6 +166,9 @@ func directOnly(h http.Handler, status int) http.Handler {
 // Serve answers on l until ctx ends. It returns nil then, else the reason why it could not go on.
 func Serve(ctx context.Context, l net.Listener, h http.Handler) error {
 	s := &http.Server{Handler: h, ReadHeaderTimeout: 10 * time.Second}
+	s.BaseContext = func(net.Listener) context.Context {
+		return context.WithValue(context.Background(), listenerKey{}, l.Addr())
+	}
 	stopped := context.AfterFunc(ctx, func() {
 		bounded, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()

@@ -138,3 +138,30 @@ func TestLocalOnlyDiagnostics(t *testing.T) {
 		t.Errorf("with the page on, a remote client gets %d", got)
 	}
 }
+
+func TestWhichConnectionsAreLocal(t *testing.T) {
+	h := New(Options{Page: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), Local: func() bool { return true }})
+	for name, c := range map[string]struct {
+		bound, from, to string
+		want            int
+	}{
+		"forwarded port":                 {"::", "127.0.0.1", "127.0.0.1", 200},
+		"another pod":                    {"::", "10.0.0.2", "10.0.0.1", 404},
+		"another pod through Istio":      {"::", "127.0.0.6", "10.0.0.1", 404},
+		"a sidecar with the pod's IP":    {"::", "10.0.0.1", "10.0.0.1", 404},
+		"status with one health address": {"10.0.0.1", "10.0.0.1", "10.0.0.1", 200},
+		"another pod on that address":    {"10.0.0.1", "10.0.0.2", "10.0.0.1", 404},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ctx := context.WithValue(t.Context(), listenerKey{}, &net.TCPAddr{IP: net.ParseIP(c.bound)})
+			ctx = context.WithValue(ctx, http.LocalAddrContextKey, &net.TCPAddr{IP: net.ParseIP(c.to)})
+			r := httptest.NewRequestWithContext(ctx, "GET", "/ambassador/v0/diag/", nil)
+			r.RemoteAddr = c.from + ":1"
+			w := httptest.NewRecorder()
+			h.ServeHTTP(w, r)
+			if w.Code != c.want {
+				t.Errorf("status %d, want %d", w.Code, c.want)
+			}
+		})
+	}
+}

@@ -50,13 +50,12 @@ func (m *Modules) awaitsListing(kinds []snapshot.GroupKind) bool {
 	return listed != nil && slices.ContainsFunc(kinds, func(k snapshot.GroupKind) bool { return !slices.Contains(*listed, k) })
 }
 
-// Stage loads the Wasm module of a Translator in s and passes it to review, without making it live. It does not call review if the
-// Translator is invalid or its module does not load.
-func (m *Modules) Stage(ctx context.Context, translator *snapshot.Object, s *snapshot.Snapshot, review func(Change)) {
-	scratch := m.fork() // authorize records the Secrets that it reads
-	scratch.specs.secrets = map[snapshot.Ref]*snapshot.Object{}
+// Stage loads the inline Rego of a Translator and passes it to review, without making it live. It does not call review if the
+// Translator is invalid, does not load, or has another source: a Translator that is not stored must cause no fetch, which would
+// send the platform's credentials to its URL.
+func (m *Modules) Stage(ctx context.Context, translator *snapshot.Object, _ *snapshot.Snapshot, review func(Change)) {
 	spec, err := m.spec(translator.Namespace+"/"+translator.Name, translator)
-	if err == nil && scratch.authorize(&spec, translator, s) == nil {
+	if err == nil && spec.IsRego() {
 		m.host.Stage(ctx, spec, func(p wasm.Promotion) { review(m.change(p)) })
 	}
 }

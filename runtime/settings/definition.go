@@ -83,7 +83,7 @@ var definitions = []*Definition{
 	path("istio-secret-dir", "", "Istio certificate `directory`. Its cert-chain.pem and key.pem become the Secret istio-certs.", func(s *Settings) *string { return &s.IstioDir }, Variable{Name: "AMBASSADOR_ISTIO_SECRET_DIR"}),
 	flag("knative-support", "Serve Knative Ingresses.", func(s *Settings) *bool { return &s.Knative }, Variable{"AMBASSADOR_KNATIVE_SUPPORT", onlyTrue}),
 	optionalHostPort("snapshot-address", "Loopback address where entrypoint serves /snapshot, with secrets redacted.", func(s *Settings) *string { return &s.SnapshotAddress }).or("127.0.0.1:9696"),
-	optionalHostPort("snapshot-external-address", "External address where entrypoint serves /snapshot-external, with secrets redacted.", func(s *Settings) *string { return &s.SnapshotExternalAddress }, Variable{"AMBASSADOR_DISABLE_SNAPSHOT_SERVER", nowhere}).or("0.0.0.0:8005"),
+	optionalHostPort("snapshot-external-address", "Address where entrypoint serves every tenant's objects at /snapshot-external, without authentication or Secret values, such as 0.0.0.0:8005. Disabled if unset.", func(s *Settings) *string { return &s.SnapshotExternalAddress }, Variable{"AMBASSADOR_DISABLE_SNAPSHOT_SERVER", nowhere}),
 	flag("accept-snapshots", "Accept Emissary snapshots from local clients at /_internal/v0/watt on the health port.", func(s *Settings) *bool { return &s.AcceptSnapshots }),
 	text("cluster-id", "", "Cluster ID in snapshots. If unset, it is derived from a namespace's UID.", func(s *Settings) *string { return &s.ClusterID }, "AMBASSADOR_CLUSTER_ID"),
 

@@ -4,23 +4,15 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
-	"encoding/base64"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"net"
 	"net/http"
 	"time"
-
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/types"
 )
 
-// The paths that reviews are posted to.
+// Reviews are posted to these paths, followed by a slash and a secret token.
 const (
 	// Path is the path of the validating webhook.
 	Path = "/webhooks/admission"
@@ -40,8 +32,8 @@ const defaultTimeout = 5 * time.Second
 // Server serves admission reviews.
 type Server struct {
 	Authority *Authority
-	// Configuration names the ValidatingWebhookConfiguration and the MutatingWebhookConfiguration whose bundles are kept
-	// up to date, where they exist.
+	// Configuration names the ValidatingWebhookConfiguration and the MutatingWebhookConfiguration whose bundles and paths
+	// are kept up to date, where they exist. Only a caller that knows such a path gets a review.
 	Configuration string
 	// Judge returns the response to an AdmissionReview, both in JSON, before ctx ends. mutate is set for the mutating webhook. It
 	// is called concurrently.
@@ -52,7 +44,10 @@ type Server struct {
 	// Measures, which may be nil, counts the reviews that time out before Judge is called.
 	Measures *Measures
 
-	slots chan struct{}
+	slots  chan struct{}
+	tokens tokens
+	// fixedPaths names the webhooks whose fixed path has been logged. Only the goroutine of Serve uses it.
+	fixedPaths []string
 	// published is the bundle that the configurations had after the last successful refresh. Only the goroutine of Serve uses it.
 	published []byte
 }
@@ -66,8 +61,8 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	s.slots = make(chan struct{}, maxConcurrentReviews)
 	s.Authority.Known = func(bundle []byte) bool { return bytes.Equal(s.published, bundle) }
 	handler := http.NewServeMux()
-	handler.HandleFunc("POST "+Path, func(w http.ResponseWriter, r *http.Request) { s.review(w, r, false) })
-	handler.HandleFunc("POST "+MutationPath, func(w http.ResponseWriter, r *http.Request) { s.review(w, r, true) })
+	handler.HandleFunc("POST "+Path+"/{token}", func(w http.ResponseWriter, r *http.Request) { s.review(w, r, false) })
+	handler.HandleFunc("POST "+MutationPath+"/{token}", func(w http.ResponseWriter, r *http.Request) { s.review(w, r, true) })
 	server := &http.Server{
 		Handler: handler, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute,
 		TLSConfig: &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: s.Authority.Certificate},
@@ -89,60 +84,17 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 		}
 		next.Reset(interval)
 		if err := s.refresh(ctx); err != nil && ctx.Err() == nil {
-			s.Log.Warn("cannot update the admission webhook's certificate; retrying", "error", err)
+			s.Log.Warn("cannot update the admission webhook's certificate or path; retrying", "error", err)
 			next.Reset(min(interval, 2*time.Second))
 		}
 	}
 }
 
-func (s *Server) refresh(ctx context.Context) error {
-	if err := s.Authority.Refresh(ctx); err != nil {
-		return err
-	}
-	bundle := s.Authority.Bundle()
-	var all []error
-	for _, resource := range []string{"validatingwebhookconfigurations", "mutatingwebhookconfigurations"} {
-		all = append(all, s.injectBundle(ctx, schema.GroupVersionResource{Group: "admissionregistration.k8s.io", Version: "v1", Resource: resource}))
-	}
-	err := errors.Join(all...)
-	if err == nil {
-		s.published = bundle
-	}
-	return err
-}
-
-// injectBundle updates the caBundle of each webhook in a configuration, if it differs.
-func (s *Server) injectBundle(ctx context.Context, r schema.GroupVersionResource) error {
-	o, err := s.Authority.Client.Resource(r).Get(ctx, s.Configuration, metav1.GetOptions{})
-	if apierrors.IsNotFound(err) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	bundle := base64.StdEncoding.EncodeToString(s.Authority.Bundle())
-	hooks, _ := o.Object["webhooks"].([]any)
-	var patch []map[string]any
-	for i, hook := range hooks {
-		h, _ := hook.(map[string]any)
-		client, _ := h["clientConfig"].(map[string]any)
-		if client["caBundle"] != bundle {
-			patch = append(patch, map[string]any{"op": "add", "path": fmt.Sprintf("/webhooks/%d/clientConfig/caBundle", i), "value": bundle})
-		}
-	}
-	if len(patch) == 0 {
-		return nil
-	}
-	patch = append([]map[string]any{{"op": "test", "path": "/metadata/resourceVersion", "value": o.GetResourceVersion()}}, patch...)
-	text, err := json.Marshal(patch)
-	if err != nil {
-		return err
-	}
-	_, err = s.Authority.Client.Resource(r).Patch(ctx, s.Configuration, types.JSONPatchType, text, metav1.PatchOptions{FieldManager: "chancery"})
-	return err
-}
-
 func (s *Server) review(w http.ResponseWriter, r *http.Request, mutate bool) {
+	if !s.tokens.accepts(r.PathValue("token"), s.Authority.now()) {
+		http.NotFound(w, r)
+		return
+	}
 	ctx, cancel := context.WithTimeout(r.Context(), reviewTimeout(r))
 	defer cancel()
 	select {

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"strings"
 	"sync"
@@ -112,58 +111,35 @@ func TestReplicasShareAndRenewTheCA(t *testing.T) {
 }
 
 func TestServerKeepsItsLimits(t *testing.T) {
-	c := kubetest.Shared(t)
-	client, err := dynamic.NewForConfig(c.Config())
-	if err != nil {
-		t.Fatal(err)
-	}
-	log := slog.New(slog.NewTextHandler(t.Output(), nil))
-	authority := &webhook.Authority{Client: client, Namespace: "default", Name: "limits", Hosts: []string{"127.0.0.1"}, Log: log}
-	if err := authority.Refresh(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	server := &webhook.Server{Authority: authority, Configuration: "none", Log: log, Judge: func(ctx context.Context, mutate bool, review []byte) ([]byte, error) {
+	site := newSite(t, "limits")
+	replica := site.start(func(ctx context.Context, mutate bool, review []byte) ([]byte, error) {
 		if string(review) == "bad" {
 			return nil, errors.New("no review")
 		}
 		end, _ := ctx.Deadline()
 		return fmt.Appendf(nil, "%t %s", mutate, time.Until(end)), nil
-	}}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, end := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- server.Serve(ctx, l) }()
-	t.Cleanup(func() {
-		end()
-		if err := <-ended; err != nil {
-			t.Error(err)
-		}
 	})
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(authority.Bundle())
-	caller := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}}
+	path := site.awaitPathOtherThan("")
+	mutationPath := strings.Replace(path, webhook.Path, webhook.MutationPath, 1)
 	for _, x := range []struct {
 		method, path, body string
 		code               int
 		want               string
 		most               time.Duration // the expected timeout of Judge
 	}{
-		{"POST", webhook.Path + "?timeout=30s", "review", 200, "false ", 27 * time.Second},
-		{"POST", webhook.MutationPath + "?timeout=20s", "review", 200, "true ", 18 * time.Second},
-		{"POST", webhook.Path + "?timeout=1h", "review", 200, "false ", 4500 * time.Millisecond},
-		{"POST", webhook.Path, "bad", 400, "no review", 0},
-		{"POST", webhook.Path, strings.Repeat("x", 9<<20), 413, "cannot be read", 0},
-		{"GET", webhook.Path, "", 405, "", 0},
+		{"POST", path + "?timeout=30s", "review", 200, "false ", 27 * time.Second},
+		{"POST", mutationPath + "?timeout=20s", "review", 200, "true ", 18 * time.Second},
+		{"POST", path + "?timeout=1h", "review", 200, "false ", 4500 * time.Millisecond},
+		{"POST", path, "bad", 400, "no review", 0},
+		{"POST", path, strings.Repeat("x", 9<<20), 413, "cannot be read", 0},
+		{"GET", path, "", 405, "", 0},
 		{"POST", "/elsewhere", "review", 404, "", 0},
 	} {
-		q, err := http.NewRequestWithContext(t.Context(), x.method, "https://"+l.Addr().String()+x.path, strings.NewReader(x.body))
+		q, err := http.NewRequestWithContext(t.Context(), x.method, "https://"+replica.address+x.path, strings.NewReader(x.body))
 		if err != nil {
 			t.Fatal(err)
 		}
-		r, err := caller.Do(q)
+		r, err := replica.client().Do(q)
 		if err != nil {
 			t.Fatalf("%s %s: %v", x.method, x.path, err)
 		}

@@ -165,7 +165,7 @@ func (r *reader) probes() {
 		{"readiness_probe", "internal_readiness_probe_mapping", "/ambassador/v0/check_ready", true},
 		{"diagnostics", "internal_diagnostics_probe_mapping", "/ambassador/v0/", false},
 	} {
-		enabled, allowNonLocal := p.bypassAuth || !r.l.f.options.HideDiagnostics, true
+		enabled, allowNonLocal := p.bypassAuth || !r.l.f.options.HideDiagnostics, false
 		out := probe{name: p.name, bypassAuth: p.bypassAuth}
 		if value, present := r.values[p.key]; present && (value == nil || value == false) {
 			r.get(p.key)

@@ -8,10 +8,10 @@ import (
 	"github.com/chancery-gateway/chancery/translators/emissary"
 )
 
-// As in Emissary, remote clients can see the diagnostics page if the Module resource sets enabled or allow_non_local.
+// Remote clients can see the diagnostics page only if the Module resource sets enabled or allow_non_local.
 func TestLocalDiagnostics(t *testing.T) {
 	for config, want := range map[string]bool{
-		`{}`:                                  false,
+		`{}`:                                  true,
 		`{"diagnostics": {"enabled": true}}`:  false,
 		`{"diagnostics": {"enabled": false}}`: true,
 		`{"diagnostics": {"enabled": false, "allow_non_local": true}}`:  false,
@@ -22,7 +22,7 @@ func TestLocalDiagnostics(t *testing.T) {
 			t.Fatal(ds)
 		}
 		s := snapshot.Empty().Derive([]*snapshot.Object{o}, nil, nil)
-		out := emissary.New(emissary.Options{}).Lower(o, snapshot.NewView(s))
+		out := emissary.New(emissary.Options{HideDiagnostics: true}).Lower(o, snapshot.NewView(s))
 		if out.Bootstrap == nil || out.Bootstrap.LocalDiagnostics != want || len(out.Diagnostics) > 0 {
 			t.Errorf("%s: %+v, %v, want %t", config, out.Bootstrap, out.Diagnostics, want)
 		}

@@ -52,7 +52,7 @@ type Options struct {
 	ReserveBindPorts bool
 	// DefaultListeners serves Ingresses on 8080 and 8443 if no Listener has either port.
 	DefaultListeners bool
-	// HideDiagnostics omits the route to the diagnostics page unless the Module resource enables it.
+	// HideDiagnostics keeps the diagnostics page from other machines, unless the Module resource publishes it.
 	HideDiagnostics bool
 	// Attribution means that the back end writes the access log, to which the Module resource can only add fields.
 	Attribution bool

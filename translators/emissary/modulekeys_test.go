@@ -164,8 +164,8 @@ var moduleKeys = []struct {
 				"the route."},
 		{"readiness_probe", "object", "On", "The same for `/ambassador/v0/check_ready`."},
 		{"diagnostics", "object", "`--publish-diagnostics`",
-			"The same for the [diagnostics page](operations.md#diagnostics-page). If the key turns the route off, port 8877 serves the page only to local " +
-				"clients, unless you add `allow_non_local: true`."},
+			"The same for the [diagnostics page](operations.md#diagnostics-page). Without the route, port 8877 serves the page only on loopback, " +
+				"unless you add `allow_non_local: true`."},
 		{"runtime_flags", "object", "", "Envoy's runtime values. A change needs a [restart](operations.md#restart-envoy)."},
 		{"admin_port", "integer", "8001", "Port of Envoy's admin interface. Use `--admin-port`, which takes precedence."},
 	}},

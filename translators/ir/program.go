@@ -50,8 +50,8 @@ type Bootstrap struct {
 	// RegexMaxSize is the RE2 program size above which Envoy rejects a regular expression (regex_max_size in the Module
 	// resource). The default is 200.
 	RegexMaxSize uint32 `json:"regexMaxSize,omitempty"`
-	// LocalDiagnostics restricts the diagnostics page to local clients. It is set if the Module resource disables
-	// diagnostics without allow_non_local.
+	// LocalDiagnostics restricts the diagnostics page to local clients. It is set unless --publish-diagnostics or
+	// the Module resource publishes the page.
 	LocalDiagnostics bool `json:"localDiagnostics,omitempty"`
 	// MaxConnections limits downstream connections across all listeners; 0 means no limit.
 	MaxConnections int64 `json:"maxConnections,omitempty"`

@@ -17,10 +17,6 @@ maxWithdrawnPercent: 10
 # A JSON access log, span attributes and metrics that name each request's tenant and route.
 trafficAttribution: true
 
-# Close port 8005, which serves every tenant's objects without authentication.
-adminService:
-  snapshotPort: 0
-
 networkPolicy:
   enabled: true
   # Replace this with the pods that scrape metrics.

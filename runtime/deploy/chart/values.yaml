@@ -195,13 +195,13 @@ service:
   ipFamilies: []
   ipFamilyPolicy: ""
 
-# A Service for diagnostics, metrics and redacted snapshots. The probes do not need it.
+# A Service for metrics. The probes do not need it.
 adminService:
   create: true
   type: ClusterIP
   port: 8877
-  # Serves every tenant's objects without authentication. 0 closes the port, also on the pods.
-  snapshotPort: 8005
+  # A port such as 8005 serves every tenant's objects to all pods, without authentication. 0 keeps it closed, also on the pods.
+  snapshotPort: 0
   nodePort: null
   annotations: {}
   loadBalancerIP: ""
@@ -210,7 +210,7 @@ adminService:
 # Limits the connections to the pods. It admits the ports of service.ports, of Gateways' Services and of the webhooks.
 networkPolicy:
   enabled: false
-  # The peers that may reach ports 8877 (metrics, and diagnostics with every tenant's routes) and 8005. Add a load balancer
+  # The peers that may reach port 8877 (probes and metrics), and 8005 if it is open. Add a load balancer
   # that probes the pods on 8877. The kubelet needs no entry.
   adminFrom: []
   # Further ingress rules, such as for the port of a Listener that service.ports does not list.
@@ -336,7 +336,8 @@ module:
   enabled: true
   diagnostics:
     enabled: false
-    allow_non_local: true
+    # Serve the diagnostics page, which shows every tenant's routes, to other machines on port 8877.
+    allow_non_local: false
 
 # Listeners for HTTP on 8080 and HTTPS on 8443.
 createDefaultListeners: false

@@ -53,7 +53,8 @@ func (b *Brake) ReviewObject(ctx context.Context, live *snapshot.Snapshot, o *sn
 	return new(o.About(snapshot.Error, codeHeld, "", "the change "+b.describe(m), confirmation(m.id, "this object"))), nil
 }
 
-// measureTranslator returns nil if the Translator's Wasm module does not load, because the live version then stays.
+// measureTranslator returns nil unless the Translator has inline Rego that loads. The gateway measures other sources once it has
+// fetched them.
 func (b *Brake) measureTranslator(ctx, review context.Context, live, next *snapshot.Snapshot, o *snapshot.Object) (m *measurement, err error) {
 	host, ok := b.config().Extender.(*modules.Modules)
 	if !ok {

@@ -33,7 +33,6 @@ func diffCommand(sess *session.Session) *cobra.Command {
 		Long: `Compiles both inputs and prints the differences by object, setting, route and Envoy resource.
 Each changed setting has its old value, its new value and its source. Values that can be credentials are hidden.
 It also shows which listeners or filter chains Envoy would drain. Edits of routes, endpoints, clusters and certificates drain nothing.
-Like the chart, diff does not route to the diagnostics page, unless --publish-diagnostics or --cluster enables that.
 
 With --access, prints the requests that B lets through more easily than A, each with an example and the responsible edit.
 The exit code is then 1 if access widens or may widen, 2 if the edit depends on input that could not be checked, and 0 otherwise.
@@ -76,9 +75,6 @@ FILE contains credentials, so pipe it instead of saving it.`,
 				return diffRunning(c.Context(), sess, runningFile, args, format, failOnWarning)
 			}
 			sess.Input.AssumeSecrets, sess.Input.KeepDeletions = widening, !widening
-			if !sess.Input.FromCluster && !sess.Settings.IsSet("publish-diagnostics") {
-				sess.Settings.PublishDiagnostics = false // as in the chart and the install manifest
-			}
 			defer heap.CollectRarely()()
 			old, now, err := sess.PreviewRevisions(c.Context(), args)
 			if err != nil {

@@ -45,7 +45,6 @@ func (l *Loader) AssumeInstallation(ctx context.Context, sess *session.Session, 
 	}
 	if !sess.Input.FromCluster { // Otherwise, the real installation has supplied its settings.
 		values["gateway-service-template"] = "chancery"
-		s.PublishDiagnostics = s.PublishDiagnostics && s.IsSet("publish-diagnostics")
 	}
 	maps.DeleteFunc(values, func(name, value string) bool { return value == "" || s.IsSet(name) })
 	for _, name := range slices.Sorted(maps.Keys(values)) {

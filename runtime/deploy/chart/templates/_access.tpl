@@ -1,6 +1,6 @@
 {{- /* "true" unless port 8005 is closed. */ -}}
 {{- define "chancery.servesSnapshots" -}}
-{{- if ne (toString .Values.adminService.snapshotPort) "0" }}true{{ end -}}
+{{- if int .Values.adminService.snapshotPort }}true{{ end -}}
 {{- end -}}
 
 {{- /* "true" if the release has an ambassador_id other than the default one. */ -}}

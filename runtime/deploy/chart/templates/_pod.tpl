@@ -14,6 +14,9 @@
 metadata:
   labels:
     {{- toYaml (merge (dict) (default dict $.Values.podLabels) .labels) | nindent 4 }}
+    {{- if $webhook }}
+    chancery.dev/webhook: secret-path
+    {{- end }}
   annotations:
     checksum/config: {{ sha256sum $config }}
     {{- with $.Values.podAnnotations }}
@@ -115,6 +118,8 @@ spec:
     {{- end }}
     {{- if not (include "chancery.servesSnapshots" $) }}
     {{- $_ := set $env "AMBASSADOR_DISABLE_SNAPSHOT_SERVER" "true" }}
+    {{- else if not (or (has "AMBASSADOR_DISABLE_SNAPSHOT_SERVER" $defined) (has "CHANCERY_SNAPSHOT_EXTERNAL_ADDRESS" $defined)) }}
+    {{- $_ := set $env "CHANCERY_SNAPSHOT_EXTERNAL_ADDRESS" "0.0.0.0:8005" }}
     {{- end }}
     {{- with $.Values.clusterDomain }}
     {{- $_ := set $env "CHANCERY_CLUSTER_DOMAIN" . }}

@@ -6,6 +6,10 @@
 {{- $platform := fromJsonArray (include "chancery.platformNamespaces" (list . "admissionWebhook.failurePolicy")) }}
 {{- $exempt = concat $platform (list (include "chancery.namespace" .) "kube-system") | uniq }}
 {{- end }}
+{{- /* AKS adds its own terms to a namespaceSelector, and Helm 4 then reports a conflict. So conditions select the namespaces. */}}
+{{- $isExempt := printf "!has(request.namespace) || request.namespace in %s" (toJson $exempt) }}
+{{- $watched := default (include "chancery.namespace" .) .Values.namespace.name }}
+{{- $isWatched := printf "!has(request.namespace) || request.namespace == %q" $watched }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -15,7 +19,9 @@ spec:
   - {name: webhook, port: 443, targetPort: webhook}
   selector:
     {{- include "chancery.controlPlaneSelector" . | nindent 4 }}
+    chancery.dev/webhook: secret-path # During a rollout, pods of 0.15.0 would reject that path.
 ---
+# Chancery adds its CA and a secret path to each clientConfig.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:
@@ -28,16 +34,16 @@ webhooks:
   matchPolicy: Exact
   timeoutSeconds: 5
   clientConfig:
-    service: {name: chancery-webhook, namespace: {{ include "chancery.namespace" . }}, path: /webhooks/admission}
+    service: {name: chancery-webhook, namespace: {{ include "chancery.namespace" . }}}
   {{- if .Values.scope.singleNamespace }}
-  namespaceSelector:
-    matchLabels: {kubernetes.io/metadata.name: {{ default (include "chancery.namespace" .) .Values.namespace.name }}}
+  matchConditions:
+  - {name: in-the-watched-namespace, expression: {{ quote $isWatched }}}
   {{- end }}
   {{- if $failsClosed }}
   # The second webhook reviews the other requests.
   matchConditions:
   - name: not-an-edit-by-a-team
-    expression: {{ printf "request.operation == 'DELETE' || !has(request.namespace) || request.namespace in %s" (toJson $exempt) | quote }}
+    expression: {{ printf "request.operation == 'DELETE' || %s" $isExempt | quote }}
   {{- end }}
   rules:
   {{- include "chancery.reviewedResources" . | trim | nindent 2 }}
@@ -50,11 +56,11 @@ webhooks:
   matchPolicy: Exact
   timeoutSeconds: 5
   clientConfig:
-    service: {name: chancery-webhook, namespace: {{ include "chancery.namespace" . }}, path: /webhooks/admission}
-  namespaceSelector:
-    matchExpressions: [{key: kubernetes.io/metadata.name, operator: NotIn, values: {{ toJson $exempt }}}]
-  # An object with a finalizer is still served, so its other edits must wait. The generation covers the spec.
+    service: {name: chancery-webhook, namespace: {{ include "chancery.namespace" . }}}
   matchConditions:
+  - name: an-edit-by-a-team
+    expression: {{ printf "!(%s)" $isExempt | quote }}
+  # An object with a finalizer is still served, so its other edits must wait. The generation covers the spec.
   - name: not-only-a-removal-of-finalizers
     expression: >-
       !(request.operation == 'UPDATE' && has(oldObject.metadata.deletionTimestamp) && has(oldObject.metadata.generation) &&
@@ -82,10 +88,10 @@ webhooks:
   reinvocationPolicy: IfNeeded
   timeoutSeconds: 5
   clientConfig:
-    service: {name: chancery-webhook, namespace: {{ include "chancery.namespace" . }}, path: /webhooks/mutation}
+    service: {name: chancery-webhook, namespace: {{ include "chancery.namespace" . }}}
   {{- if .Values.scope.singleNamespace }}
-  namespaceSelector:
-    matchLabels: {kubernetes.io/metadata.name: {{ default (include "chancery.namespace" .) .Values.namespace.name }}}
+  matchConditions:
+  - {name: in-the-watched-namespace, expression: {{ quote $isWatched }}}
   {{- end }}
   rules:
   - apiGroups: [getambassador.io, chancery.dev]
