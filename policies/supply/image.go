@@ -34,7 +34,8 @@ const (
 type Remote struct {
 	// CA holds PEM certificates to trust in addition to the system's.
 	CA string
-	// TokenFile holds a bearer token for HTTP sources. It is read for each request, so the token can rotate.
+	// TokenFile holds a bearer token for HTTP sources. It is read for each request, so the token can rotate. With it, all those
+	// sources must be on one host, and use https unless that is loopback.
 	TokenFile string
 	// PullSecretFile holds the .dockerconfigjson of a pull secret, and is read for each pull. Without it, the Docker configuration applies.
 	PullSecretFile string

@@ -33,6 +33,9 @@ func Read(ctx context.Context, paths []string, key *Key) (*policies.Supply, erro
 
 // Read is the function Read with these settings for remote sources.
 func (r Remote) Read(ctx context.Context, paths []string, key *Key) (*policies.Supply, error) {
+	if err := r.checkToken(paths); err != nil {
+		return nil, err
+	}
 	sources := newSources(paths, key, r)
 	for _, s := range sources {
 		s.setResult(s.load(ctx))

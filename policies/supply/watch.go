@@ -76,6 +76,9 @@ const Interval = 250 * time.Millisecond
 // New reads the paths and returns their watcher. If they do not load, it uses the last accepted revision in Options.Dir. Without
 // one, it returns an *Unusable error unless Options.Wait is set.
 func New(ctx context.Context, paths []string, o Options) (*Watcher, error) {
+	if err := o.Remote.checkToken(paths); err != nil {
+		return nil, err
+	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
