@@ -36,7 +36,10 @@ func (c Scope) ignoresUnreadable(d snapshot.Diagnostic) bool {
 			Annotations map[string]string `json:"annotations"`
 		} `json:"metadata"`
 	}
-	return json.Unmarshal([]byte(d.Document), &doc) == nil && c.optedOut(&snapshot.Object{Annotations: doc.Metadata.Annotations})
+	if json.Unmarshal([]byte(d.Document), &doc) != nil {
+		return false
+	}
+	return c.optedOut(&snapshot.Object{Ref: d.Object, Annotations: doc.Metadata.Annotations, Raw: []byte(d.Document)})
 }
 
 // filter removes other installations' objects from successive snapshots. Its work is proportional to their changes.
@@ -73,7 +76,7 @@ func (f *filter) apply(s *snapshot.Snapshot) *snapshot.Snapshot {
 		if _, ignored := f.ignored[c.Ref()]; ignored || c.New == nil {
 			remove = append(remove, c.Ref())
 		} else {
-			put = append(put, c.New)
+			put = append(put, f.scope.appliedPart(c.New))
 		}
 	}
 	found := slices.DeleteFunc(slices.Clone(s.Findings()), func(d snapshot.Diagnostic) bool {

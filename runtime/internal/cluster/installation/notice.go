@@ -13,8 +13,9 @@ var (
 		"A chancery.dev object names another installation in the annotation "+Annotation+", or has no annotation and is outside this installation's platform namespaces.",
 		"No action is needed if another installation applies it. Otherwise, correct the annotation or the namespace.")
 	codeAppliedHere = snapshot.Notice.Code("CH-RUN-061", "An object of another installation applies here too",
-		"A chancery.dev object names another installation. It may restrict access, so it stays active here until --ignore-other-installations is set.",
-		"Set --ignore-other-installations, or remove the annotation if every installation should apply the object.")
+		"A chancery.dev object names another installation. It may restrict access, so it stays active here until --ignore-other-installations is set. "+
+			"The guards of a RoutePolicy stay active even then, because the ID may be misspelled. Its traffic settings and skipGuards do not.",
+		"Set --ignore-other-installations, or remove the annotation if every installation should apply the object. To limit a guard to one installation, target only its Gateways or routes.")
 )
 
 // Ignored returns the diagnostic for a chancery.dev object that this installation does not apply, or nil if it owns the object.
@@ -41,6 +42,10 @@ func (c Scope) Warning(o *snapshot.Object) *snapshot.Diagnostic {
 	case Annotated(o) && authority && !c.IgnoreOthers:
 		return new(o.About(snapshot.Warning, codeAppliedHere, "metadata.annotations",
 			fmt.Sprintf("the object belongs to installation %q, but installation %q applies it too", owner(o), c.id()), "set --ignore-other-installations there"))
+	case c.isForOther(o) && !c.optedOut(o):
+		message := fmt.Sprintf("the policy belongs to installation %q, but installation %q applies its guards too", owner(o), c.id())
+		return new(o.About(snapshot.Warning, codeAppliedHere, "metadata.annotations", message,
+			"correct the ID, or remove the annotation; the targets decide which routes are guarded"))
 	}
 	return nil
 }

@@ -2,7 +2,7 @@
 //
 // The annotation of a chancery.dev object names its installation, and "default" is assumed without it, as for an Ingress. Unlike a
 // route, such an object can restrict access. Every installation in which its namespace has authority therefore applies it, unless
-// it is annotated for another one and --ignore-other-installations is set.
+// it is annotated for another one and --ignore-other-installations is set. Even then, the guards of a RoutePolicy apply.
 package installation
 
 import (
@@ -88,8 +88,18 @@ func (c Scope) isTenant(namespace string) bool {
 	return tenant != nil && tenant.Name != ""
 }
 
-// optedOut reports whether --ignore-other-installations excludes a chancery.dev object.
-func (c Scope) optedOut(o *snapshot.Object) bool { return c.IgnoreOthers && Annotated(o) && !c.Owns(o) }
+// isForOther reports whether --ignore-other-installations concerns a chancery.dev object.
+func (c Scope) isForOther(o *snapshot.Object) bool {
+	return c.IgnoreOthers && Annotated(o) && !c.Owns(o)
+}
+
+// optedOut reports whether --ignore-other-installations excludes all of a chancery.dev object.
+func (c Scope) optedOut(o *snapshot.Object) bool {
+	if !c.isForOther(o) {
+		return false
+	}
+	return !hasGuard(o) || !c.HasAuthority(o)
+}
 
 // Foreign reports whether the object is meant only for other installations. It returns false if that depends on an object that
 // the snapshot lacks.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 )
 
@@ -80,7 +82,9 @@ func TestObjectsOfInstallations(t *testing.T) {
 		{"Translator", "default", "", "{}", "d", "d", "d", "d"},
 		{"Translator", "internal", "internal", "{}", "i", "i", "i", "i"},
 		{"RoutePolicy", "shop", "", guard, "di", "di", "di", "di"},
-		{"RoutePolicy", "shop", "internal", guard, "di", "di", "i", "i"},
+		{"RoutePolicy", "shop", "internal", guard, "di", "di", "di", "di"},
+		{"RoutePolicy", "shop", "internal", "{timeouts: {request: 1s}}", "di", "di", "i", "i"},
+		{"RoutePolicy", "internal", "misspelled", wideGuard, "i", "di", "i", "i"},
 		{"RoutePolicy", "default", "", wideGuard, "d", "di", "d", "di"},
 		{"RoutePolicy", "internal", "internal", wideGuard, "i", "di", "i", "i"},
 		{"RoutePolicy", "shop", "", targeting("inner", "inner"), "i", "di", "i", "di"},
@@ -116,7 +120,7 @@ func TestObjectsOfInstallations(t *testing.T) {
 }
 
 func TestUnreadableObjectOfAnotherInstallation(t *testing.T) {
-	objects, found := decode(t, "RoutePolicy", "shop", "x", "internal", "{ipAllow: 5}")
+	objects, found := decode(t, "RoutePolicy", "shop", "x", "internal", "{timeouts: 5}")
 	if len(objects) != 0 || len(found) == 0 {
 		t.Fatalf("the policy is readable: %v", found)
 	}
@@ -128,6 +132,24 @@ func TestUnreadableObjectOfAnotherInstallation(t *testing.T) {
 		if got := x.scope.Select(s).Findings(); len(got) != x.want {
 			t.Errorf("%s, ignoring others %t: got %v", x.scope.ID, x.scope.IgnoreOthers, got)
 		}
+	}
+}
+
+func TestMisspelledIDKeepsOnlyTheGuards(t *testing.T) {
+	const spec = "{ipAllow: [10.0.0.0/8], optionalGuards: [ipAllow], skipGuards: [jwt], timeouts: {request: 1s}, backend: {connectTimeout: 1s}}"
+	o := object(t, "RoutePolicy", "shop", "x", "misspelled", spec)
+	selected := scope("default", true).Select(snapshot.Empty().Derive([]*snapshot.Object{o}, nil, nil))
+	want := &v1alpha1.RoutePolicySpec{IPAllow: []string{"10.0.0.0/8"}, OptionalGuards: []string{"ipAllow"}}
+	if got := selected.Get(o.GroupKind(), "shop", "x"); got == nil || !reflect.DeepEqual(got.Spec, want) {
+		t.Errorf("got %+v, want the spec %+v", got, want)
+	}
+	if found := selected.Findings(); len(found) != 1 || found[0].Code != codeAppliedHere {
+		t.Errorf("got %v, want one warning", found)
+	}
+
+	_, found := decode(t, "RoutePolicy", "shop", "x", "misspelled", "{ipAllow: 5}")
+	if got := scope("default", true).Select(snapshot.Empty().Derive(nil, nil, found)).Findings(); len(got) == 0 {
+		t.Error("an unreadable guard is ignored, so its routes stay open")
 	}
 }
 
@@ -150,6 +172,9 @@ func TestFilterEqualsSelect(t *testing.T) {
 	steps := replay{snapshot.Empty()}
 	for range 300 {
 		o := object(t, pick("Policy", "RoutePolicy", "Translator"), pick("default", "internal", "shop"), "x", pick("", "", "default", "internal"), "{}")
+		if o.Kind == "RoutePolicy" {
+			o = object(t, o.Kind, o.Namespace, "x", o.Annotations[Annotation], pick("{}", "{ipAllow: [10.0.0.0/8], skipGuards: [jwt]}"))
+		}
 		if last := steps[len(steps)-1]; random.IntN(3) == 0 {
 			steps = append(steps, last.Derive(nil, []snapshot.Ref{o.Ref}, nil))
 		} else {
