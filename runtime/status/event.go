@@ -60,7 +60,8 @@ func ingressNotice(o Outcome) notice {
 
 // announceChange creates the Events for the changes of an outcome that no condition of a built-in kind shows.
 func (w *Writer) announceChange(ctx context.Context, o *unstructured.Unstructured, stored, want Outcome) {
-	if o.GetKind() == "Ingress" && ingressNotice(want) != ingressNotice(stored) { // Knative's kind has the same name.
+	isOwnIngress := o.GetKind() == "Ingress" && !want.Foreign // Knative's kind has the same name.
+	if isOwnIngress && ingressNotice(want) != ingressNotice(stored) {
 		w.event(ctx, o, ingressNotice(want))
 	}
 	for _, n := range newWarnings(stored, want) {

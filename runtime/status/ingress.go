@@ -13,6 +13,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
 	emissaryfrontend "github.com/chancery-gateway/chancery/translators/emissary"
@@ -44,7 +46,21 @@ func ingressOutcomes(o selection, id, addresses string, routed func(snapshot.Ref
 		}
 		out[o.Ref] = Outcome{APIVersion: o.APIVersion, UID: o.UID, Addresses: at, Fault: messages[o.Ref]}
 	}
+	addClassless(out, o)
 	return out
+}
+
+// addClassless adds an outcome with only an Event for each Ingress that lacks a class. Its status may be another controller's.
+func addClassless(outcomes map[snapshot.Ref]Outcome, o selection) {
+	for i := range o.Findings {
+		d := &o.Findings[i]
+		if !problem.IsClasslessIngress(d.Code) {
+			continue
+		}
+		if object := o.Snapshot.Get(ingress.Kind, d.Object.Namespace, d.Object.Name); object != nil {
+			outcomes[d.Object] = Outcome{APIVersion: object.APIVersion, UID: object.UID, Foreign: true, ownWarnings: serving.Sentence(d)}
+		}
+	}
 }
 
 // onlyLacksSecrets reports for each object with errors whether all of them are missing TLS Secrets.

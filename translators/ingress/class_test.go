@@ -31,6 +31,25 @@ func TestIngressWithoutAClass(t *testing.T) {
 	}
 }
 
+func TestStoredIngressWithoutAClassGetsAWarningUnlessAClassIsTheDefault(t *testing.T) {
+	t.Parallel()
+	own := classDoc("chancery", "annotations: {chancery.dev/adopt-classless: 'false'}", "chancery.dev/ingress-controller")
+	const warning = "the Ingress has no class, so Chancery does not serve it"
+	for _, c := range []struct{ name, metadata, otherClass, want string }{
+		{"no default", "uid: u", "labels: {}", warning},
+		{"another controller's default", "uid: u", defaultClass, ""},
+		{"class in the annotation", "uid: u, annotations: {kubernetes.io/ingress.class: gce}", "labels: {}", ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			doc := withMetadata(objecttest.Manifest("Ingress", "shop", rules("a.test/")), c.metadata)
+			w := newFixture(t, emissary.Options{}, own, classDoc("other", c.otherClass, "example.com/other"), doc)
+			wantValue(t, "served", w.Serves(w.shop(), w.view()), false)
+			wantValue(t, "messages", formatMessages(w.Lower(w.shop(), w.view())), c.want)
+		})
+	}
+}
+
 func TestAdoptedIngressOfAnotherInstallationIsNotServed(t *testing.T) {
 	t.Parallel()
 	w := newFixture(t, emissary.Options{}, ingressDoc("shop", "getambassador.io/ambassador-id: other", rules("a.test/")))

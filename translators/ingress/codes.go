@@ -6,6 +6,10 @@ var (
 	codeClass = snapshot.Notice.Code("CH-INGRESS-001", "Unknown Ingress class",
 		"The IngressClass does not exist, or the Ingress has no class and there is no default class. The Ingress is not served.",
 		"Create the IngressClass with controller getambassador.io/ingress-controller or chancery.dev/ingress-controller, or correct spec.ingressClassName.")
+	codeNoClass = snapshot.Notice.Code("CH-INGRESS-041", "A stored Ingress has no class",
+		"The Ingress names no class, and no IngressClass is the default. Chancery does not serve it. A controller that needs no "+
+			"IngressClass, such as GKE's, may do so.",
+		"Set spec.ingressClassName, for example to chancery. For another controller, the annotation kubernetes.io/ingress.class ends this warning too.")
 	codeField = snapshot.Invalid.Code("CH-INGRESS-002", "Invalid Ingress field",
 		"The field is unknown or has the wrong type. An unknown field is ignored. An Ingress that cannot be decoded is not served.",
 		"Correct the reported field.")

@@ -77,8 +77,8 @@ func (f *FrontEnd) controller(o *snapshot.Object, v *snapshot.View) string {
 	return controller
 }
 
-// unknownClass returns the diagnostic for an Ingress whose class does not exist, or that has no class and was never in a cluster
-// that could set the default. It returns nil for another controller's Ingress. In single-namespace mode, other controllers'
+// unknownClass returns the diagnostic for an Ingress whose class does not exist, or that has no class while no controller has the
+// default class. It returns nil for another controller's Ingress. In single-namespace mode, other controllers'
 // IngressClasses are not visible.
 func (f *FrontEnd) unknownClass(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
 	if f.options.SingleNamespace || !isFor(o, f.options.AmbassadorID) {
@@ -87,8 +87,12 @@ func (f *FrontEnd) unknownClass(o *snapshot.Object, v *snapshot.View) *ir.Fragme
 	name := className(o)
 	message, help := fmt.Sprintf("there is no IngressClass %q, so the Ingress is not served", name), "create it, or correct the name"
 	if name == "" {
-		if _, annotated := o.Annotations[classAnnotation]; annotated || o.UID != "" || hasDefaultClass(v) {
+		if _, annotated := o.Annotations[classAnnotation]; annotated || hasDefaultClass(v) {
 			return nil
+		}
+		if o.UID != "" { // A default class that is added later does not apply to a stored Ingress.
+			return &ir.Fragments{Diagnostics: []snapshot.Diagnostic{o.About(snapshot.Warning, codeNoClass, "spec.ingressClassName",
+				"the Ingress has no class, so Chancery does not serve it", "set spec.ingressClassName to the class of the controller that should serve it")}}
 		}
 		message = "the Ingress has no class and there is no default IngressClass, so the Ingress is not served"
 		help = "name an IngressClass with controller chancery.dev/ingress-controller, or annotate one with " + defaultAnnotation + `: "true"`

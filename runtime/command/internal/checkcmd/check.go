@@ -112,6 +112,7 @@ type checkResult struct {
 }
 
 func check(ctx context.Context, in *discover.Reader, basePolicies []string) (*checkResult, error) {
+	in.ChecksClassless = true
 	if len(in.Input.Baseline) > 0 {
 		return compileBaseline(ctx, in, basePolicies)
 	}

@@ -137,6 +137,7 @@ func (r *reviewer) review(ctx context.Context, paths [][]string) error {
 	if r.trustedPolicies != nil {
 		r.sess.UsePolicies(r.trustedPolicies)
 	}
+	r.sess.ChecksClassless = true
 	sides, err := r.sess.ReadRevisions(ctx, paths...)
 	if err != nil {
 		return err

@@ -143,6 +143,9 @@ func (sess *Session) ReadRevisions(ctx context.Context, revisions ...[]string) (
 		if err != nil {
 			return nil, err
 		}
+		if sess.ChecksClassless {
+			r.NameInstalledClass()
+		}
 	}
 	sess.noteUnusedRego(all[len(all)-1])
 	return all, nil

@@ -23,6 +23,8 @@ type Session struct {
 	Point policy.Point
 	// Fallbacks are the versions of objects that a gateway would be serving; nil for none.
 	Fallbacks *evaluate.Shared
+	// ChecksClassless makes a command evaluate the Ingresses that are not served only because they lack a class.
+	ChecksClassless bool
 
 	// activePolicies returns the operator's policies; nil for none.
 	activePolicies func() *policies.Supply
@@ -46,7 +48,8 @@ func New(env *cli.Env) *Session {
 func (sess *Session) Fork() *Session {
 	env := *sess.Env
 	env.Settings, env.Progress = new(*env.Settings), nil
-	return &Session{Env: &env, Input: sess.Input, Point: sess.Point, activePolicies: sess.activePolicies, regoNote: sess.regoNote}
+	return &Session{Env: &env, Input: sess.Input, Point: sess.Point, ChecksClassless: sess.ChecksClassless,
+		activePolicies: sess.activePolicies, regoNote: sess.regoNote}
 }
 
 // ReadingFiles builds a command with a session of its own, and adds the flags that select files.

@@ -127,7 +127,8 @@ func (r *Revision) assumedClasses() (put []*snapshot.Object) {
 		}
 	}
 	add(api.KindGatewayClass, api.KindGateway, plain.Object{}, plain.Object{"controllerName": "chancery.dev/gateway-controller"})
-	add(ingress.KindClass, ingress.Kind, plain.Object{"chancery.dev/adopt-classless": "true"}, plain.Object{"controller": "chancery.dev/ingress-controller"})
+	// The cluster may have a default class, so an Ingress without a class is checked too.
+	add(ingress.KindClass, ingress.Kind, plain.Object{classlessAnnotation: "true"}, plain.Object{"controller": "chancery.dev/ingress-controller"})
 	return put
 }
 

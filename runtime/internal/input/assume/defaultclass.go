@@ -11,11 +11,20 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/manifest"
 	"github.com/chancery-gateway/chancery/translators/ingress"
 )
 
 // unknownDefaultClass stands for the cluster's default IngressClass if the input lacks it, as it lacks the Traefik of k3s.
 const unknownDefaultClass = "default"
+
+// classlessAnnotation marks the IngressClass of the installation. With "true", that class adopts the Ingresses without a class.
+const classlessAnnotation = "chancery.dev/adopt-classless"
+
+var codeClassless = snapshot.Notice.Code("CH-INGRESS-042", "An Ingress without a class is checked, but not served",
+	"The installation's IngressClass adopts no Ingress without a class, and no class is the default. check and review evaluate the "+
+		"Ingress as if it had the class chancery.",
+	"Set spec.ingressClassName.")
 
 // NameDefaultClass gives each Ingress that relies on another controller's default class the name of that class, as the API server
 // does. Only a class with a name can be adopted.
@@ -26,19 +35,65 @@ func (r *Revision) NameDefaultClass() {
 		if class == "" || ingress.ClassOf(o) != "" || ingress.Ours(o, r.options.ID, view) {
 			continue
 		}
-		doc := plain.Decode(o.Raw)
-		if spec, ok := doc["spec"].(plain.Object); ok {
-			spec["ingressClassName"] = class
-		}
-		text, _ := json.Marshal(doc) // only plain values
-		if withClass, _ := api.Decode(api.WithDefaultNamespace(text, o.Namespace), o.Source, nil); withClass != nil {
-			withClass.Created = o.Created // it decides conflicts
-			named = append(named, withClass)
+		if changed := withClass(o, class); changed != nil {
+			named = append(named, changed)
 		}
 	}
-	if len(named) > 0 {
-		r.Snapshot = objects.Derive(r.Snapshot, named, nil, slices.Clone(r.Findings()))
-		r.read = objects.Derive(r.read, named, nil, slices.Clone(r.read.Findings()))
+	r.replace(named)
+}
+
+// NameInstalledClass gives the installation's class to each Ingress of a file that no controller would serve for lack of a class,
+// so that its errors and violations are found too. A warning reports that it is not served.
+func (r *Revision) NameInstalledClass() {
+	adopts := func(class *snapshot.Object) bool { return class.Annotations[classlessAnnotation] == "true" }
+	isDefault := func(class *snapshot.Object) bool {
+		return class.Annotations[networking.AnnotationIsDefaultIngressClass] == "true"
+	}
+	// An edit that ends an adoption or a default must appear as a loss of routes.
+	if !r.WasRead(ingress.KindClass, isInstalledClass) || r.WasRead(ingress.KindClass, adopts) || r.WasRead(ingress.KindClass, isDefault) {
+		return
+	}
+	var named []*snapshot.Object
+	var warnings []snapshot.Diagnostic
+	view := snapshot.NewView(r.read)
+	for o := range r.Snapshot.List(ingress.Kind) {
+		if o.UID != "" || ingress.ClassOf(o) != "" {
+			continue
+		}
+		if changed := withClass(o, installedClass); changed != nil && ingress.Ours(changed, r.options.ID, view) {
+			warning := o.About(snapshot.Warning, codeClassless, "spec.ingressClassName",
+				"the Ingress has no class, so Chancery does not serve it; it is checked as if it had one", "set it to "+installedClass)
+			manifest.Resolve(o.Source, &warning)
+			named = append(named, changed)
+			warnings = append(warnings, warning)
+		}
+	}
+	r.replace(named, warnings...)
+}
+
+func isInstalledClass(class *snapshot.Object) bool {
+	return class.Annotations[classlessAnnotation] != ""
+}
+
+// withClass returns a copy of the Ingress with this class, or nil if that is invalid.
+func withClass(o *snapshot.Object, class string) *snapshot.Object {
+	doc := plain.Decode(o.Raw)
+	if spec, ok := doc["spec"].(plain.Object); ok {
+		spec["ingressClassName"] = class
+	}
+	text, _ := json.Marshal(doc) // only plain values
+	changed, _ := api.Decode(api.WithDefaultNamespace(text, o.Namespace), o.Source, nil)
+	if changed != nil {
+		changed.Created = o.Created // it decides conflicts
+	}
+	return changed
+}
+
+// replace changes objects as if they had been read that way.
+func (r *Revision) replace(changed []*snapshot.Object, found ...snapshot.Diagnostic) {
+	if len(changed) > 0 {
+		r.Snapshot = objects.Derive(r.Snapshot, changed, nil, slices.Concat(r.Findings(), found))
+		r.read = objects.Derive(r.read, changed, nil, slices.Concat(r.read.Findings(), found))
 	}
 }
 

@@ -91,6 +91,9 @@ func IsRegoDenial(c *snapshot.Code) bool { return c.ID == "CH-WASM-082" }
 // IsUnknownIngressClass selects an Ingress whose class does not exist.
 func IsUnknownIngressClass(c *snapshot.Code) bool { return c.ID == "CH-INGRESS-001" }
 
+// IsClasslessIngress selects a stored Ingress that is not served because it has no class.
+func IsClasslessIngress(c *snapshot.Code) bool { return c.ID == "CH-INGRESS-041" }
+
 // IsInvalidIngressField selects an invalid or unknown field of an Ingress.
 func IsInvalidIngressField(c *snapshot.Code) bool { return c.ID == "CH-INGRESS-002" }
 
