@@ -89,13 +89,6 @@ func TestOrdinaryHelmSteps(t *testing.T) {
 		client.Apply("{apiVersion: v1, kind: Namespace, metadata: {name: " + name + "}}")
 		return scaledRelease{t, name, kubeconfig, client}
 	}
-	t.Run("without Emissary's CRDs", func(t *testing.T) {
-		_, err := helm(t, "install", "plain", "chart", "--kubeconfig", kubeconfig)
-		expectText(t, fmt.Sprint(err), "values-gateway-api.yaml")
-		for _, flag := range []string{"--api-versions=v1/Service", "--dry-run=server"} {
-			expectText(t, release(t, "plain").helm("template", "chart", flag), "kind: Module")
-		}
-	})
 	t.Run("autoscaling keeps the pods", func(t *testing.T) {
 		r := release(t, "later")
 		r.withChart("install")

@@ -393,10 +393,6 @@ func TestChartKeepsCRDs(t *testing.T) {
 	o := own(t, "Policy", "p", "{library: tls_floor}")
 	client.Apply(asJSON(t, o.Object)) // which waits until the kind is served
 	do("upgrade", "one", "chart", "--values", values)
-	role := kubetest.Objects(t, []byte("{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole}"))[0]
-	if role, err := client.Of(role).Get(t.Context(), "one-chancery-tenant-edit", metav1.GetOptions{}); err != nil || role.GetLabels()["rbac.authorization.k8s.io/aggregate-to-edit"] != "true" {
-		t.Errorf("the upgrade takes the tenants' rights away: %v, %v", role, err)
-	}
 	do("uninstall", "one")
 	do("install", "two", "chart", "--values", values)
 	do("uninstall", "two")

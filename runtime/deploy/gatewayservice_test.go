@@ -359,7 +359,7 @@ func TestChartAdoptsNoIngressesOnGKE(t *testing.T) {
 		"--api-versions=networking.gke.io/v1": "false",
 		"--api-versions=cloud.google.com/v1":  "false",
 	} {
-		out, err := helm(t, "template", "chancery", "chart", flag)
+		out, err := helm(t, "template", "chancery", "chart", flag, "--set=ingressClassResource.adoptClassless=true")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -22,14 +22,13 @@ metadata:
 spec:
   controller: getambassador.io/ingress-controller
 ---
-# The class for standard Ingresses. It also adopts new Ingresses without a class, unless another controller has an IngressClass.
-# GKE's built-in controller has none, so set the annotation to "false" on GKE.
+# The class for standard Ingresses. With the annotation "true", it also adopts new Ingresses without a class.
 apiVersion: networking.k8s.io/v1
 kind: IngressClass
 metadata:
   name: chancery
   labels: {app.kubernetes.io/name: chancery}
-  annotations: {chancery.dev/adopt-classless: "true"}
+  annotations: {chancery.dev/adopt-classless: "false"}
 spec:
   controller: chancery.dev/ingress-controller
 ---
@@ -167,7 +166,18 @@ spec:
     spec:
       serviceAccountName: chancery
       # Must exceed --shutdown-delay plus --shutdown-grace.
-      terminationGracePeriodSeconds: 45
+      terminationGracePeriodSeconds: 65
+      topologySpreadConstraints:
+      - topologyKey: topology.kubernetes.io/zone
+        maxSkew: 1
+        whenUnsatisfiable: ScheduleAnyway
+        labelSelector: {matchLabels: {app.kubernetes.io/name: chancery}}
+        matchLabelKeys: [pod-template-hash]
+      - topologyKey: kubernetes.io/hostname
+        maxSkew: 1
+        whenUnsatisfiable: ScheduleAnyway
+        labelSelector: {matchLabels: {app.kubernetes.io/name: chancery}}
+        matchLabelKeys: [pod-template-hash]
       securityContext:
         runAsNonRoot: true
         runAsUser: 8888
@@ -177,7 +187,7 @@ spec:
       containers:
       - name: chancery
         image: chancery:0.16.0-dev
-        args: [entrypoint, --shutdown-delay=10s, --shutdown-grace=30s, --state-dir=/var/lib/chancery]
+        args: [entrypoint, --shutdown-delay=30s, --shutdown-grace=30s, --state-dir=/var/lib/chancery]
         env:
         - name: AMBASSADOR_NAMESPACE
           valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
@@ -253,6 +263,8 @@ metadata:
   labels: {app.kubernetes.io/name: chancery, app.kubernetes.io/component: ambassador-service}
 spec:
   type: LoadBalancer
+  # Keeps the client's address. Remove this field if you change the type.
+  externalTrafficPolicy: Local
   selector: {app.kubernetes.io/name: chancery}
   ports:
   - {name: http, port: 80, targetPort: http}

@@ -84,7 +84,7 @@ deny contains "reserved name" if input.origin.name in {"waived", "reserved"}`})
 		ownObject("Policy", "name: names, namespace: edge", "package: chancery.route.names") +
 		ownObject("Policy", "name: auth, namespace: edge", "library: require_auth") +
 		ownObject("Policy", "name: retries, namespace: edge", "library: retries_bounded"))
-	// These are the parts of the role edit. No controller aggregates them here.
+	// The first two are the parts of the role edit. No controller aggregates them here.
 	for i, role := range []string{"system:aggregate-to-view", "system:aggregate-to-edit", "edge-chancery-tenant-edit"} {
 		c.admin.Apply(fmt.Sprintf(`{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: edit-%d, namespace: shop},
 			subjects: [{kind: User, name: anna}], roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: %q}}`, i, role))

@@ -103,7 +103,7 @@ metrics: {prometheusRule: {enabled: true}, dashboard: {enabled: true}}
 	for _, want := range []string{
 		`"image":"example.test/gateway:1"`, `"name":"main"`, `"env":[{"name":"HOST_IP"`, `{"name":"AMBASSADOR_ID","value":"green"}`, `"ambassador_id":["green"]`,
 		`{"name":"OWNER","value":"edge"}`, `{"emptyDir":{},"name":"edge"}`, `{"mountPath":"/data","name":"edge"}`,
-		`{"name":"CHANCERY_SHUTDOWN_DELAY","value":"10s"}`, `"alert":"ChanceryNotReady"`, `"chancery.json":"{`,
+		`{"name":"CHANCERY_SHUTDOWN_DELAY","value":"30s"}`, `"alert":"ChanceryNotReady"`, `"chancery.json":"{`,
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the manifests lack %s", want)

@@ -305,7 +305,7 @@ func TestProductionNetworkPolicyAndSpread(t *testing.T) {
 
 func TestChartTenantRoles(t *testing.T) {
 	aggregated := func(all []*unstructured.Unstructured, role string) (to []string) {
-		for label := range find(t, all, "ClusterRole", "chancery-tenant-"+role).GetLabels() {
+		for label := range find(t, all, "ClusterRole", "chancery-"+role).GetLabels() {
 			if name, ok := strings.CutPrefix(label, "rbac.authorization.k8s.io/aggregate-to-"); ok {
 				to = append(to, name)
 			}
@@ -314,7 +314,14 @@ func TestChartTenantRoles(t *testing.T) {
 		return to
 	}
 	all := rendered(t, "chancery", "edge", "")
-	if got := fmt.Sprint(aggregated(all, "view"), aggregated(all, "edit")); got != "[admin edit view] [admin edit]" {
+	if got := fmt.Sprint(aggregated(all, "tenant-view"), aggregated(all, "tenant-edit"), aggregated(all, "route-policies")); got != "[] [] [admin edit]" {
+		t.Errorf("by default, the roles aggregate to %s", got)
+	}
+	for _, right := range allowed(t, find(t, all, "ClusterRole", "chancery-route-policies")) {
+		expectText(t, right, `["chancery.dev"]/routepolicies `)
+	}
+	all = rendered(t, "chancery", "edge", "rbac: {aggregateTenantRoles: true}")
+	if got := fmt.Sprint(aggregated(all, "tenant-view"), aggregated(all, "tenant-edit")); got != "[admin edit view] [admin edit]" {
 		t.Errorf("the roles aggregate to %s", got)
 	}
 	readOnly := []string{"listeners", "gateways", "consulresolvers", "tenantreports"}
@@ -330,7 +337,7 @@ func TestChartTenantRoles(t *testing.T) {
 		}
 	}
 	for flags, want := range map[string]bool{
-		"--is-upgrade": false, "--is-upgrade --set rbac.aggregateTenantRoles=true": true,
+		"--is-upgrade": true, "--set replacesEmissary=true": false, "--set env.AMBASSADOR_ID=second": false,
 		"--set rbac.aggregateTenantRoles=false": false, "--set scope.singleNamespace=true": false,
 	} {
 		out, err := helm(t, append([]string{"template", "chancery", "chart"}, strings.Fields(flags)...)...)

@@ -82,7 +82,7 @@ func (c *splitCluster) react(command string) {
 		c.removeWebhooks()
 		c.startProxy()
 		// The guide's next upgrade passes this file again, and so sets the values that the guide for teams needs.
-		const values = `{mode: split, contact: "#platform-help", service: {externalTrafficPolicy: Local}}`
+		const values = `{mode: split, contact: "#platform-help"}`
 		c.check(os.WriteFile(filepath.Join(c.shell.Dir, "split.yaml"), []byte(values), 0o600))
 	case command == "kubectl apply -f internal.yaml":
 		status := []byte(`{"status": {"loadBalancer": {"ingress": [{"ip": "192.0.2.1"}]}}}`)

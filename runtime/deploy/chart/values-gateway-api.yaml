@@ -1,4 +1,4 @@
-# Settings for a new installation in a cluster that has only Gateway API's CRDs. Pass this file to every upgrade too, before your own values:
+# Settings for a new installation in which only Gateways get a load balancer. Pass this file to every upgrade too, before your own values:
 #   helm upgrade --install chancery CHART -f CHART/values-gateway-api.yaml -f values.yaml
 # Do not add it to an existing installation. That would delete the main Service's load balancer, and the Module resource with its IP lists.
 

@@ -6,7 +6,7 @@
 tenancy: strict
 
 env:
-  # Do not apply the Tenants and policies that are annotated for another installation.
+  # Do not apply the Tenants and policies that are annotated for another installation. The guards of RoutePolicies still apply.
   CHANCERY_IGNORE_OTHER_INSTALLATIONS: "true"
   # Create Envoy's traffic statistics of a backend with its first request, which saves memory for idle backends.
   CHANCERY_DEFER_BACKEND_STATS: "true"
@@ -24,32 +24,7 @@ networkPolicy:
   - namespaceSelector:
       matchLabels: {kubernetes.io/metadata.name: monitoring}
 
-# With autoscaling.enabled, follow only CPU. Every pod holds the whole configuration, so more pods do not lower its memory.
-autoscaling:
-  metrics:
-  - type: Resource
-    resource:
-      name: cpu
-      target: {type: Utilization, averageUtilization: 300}
-
 # With metrics.serviceMonitor.enabled, omit the statistics that Envoy has never updated.
 metrics:
   serviceMonitor:
     params: {usedonly: ["true"]}
-
-# Spread the pods of each ReplicaSet over zones and nodes. A cluster with fewer of them still schedules every pod.
-topologySpreadConstraints: &spread
-- topologyKey: topology.kubernetes.io/zone
-  maxSkew: 1
-  whenUnsatisfiable: ScheduleAnyway
-  labelSelector: &pods
-    matchExpressions: [{key: app.kubernetes.io/instance, operator: Exists}]
-  matchLabelKeys: [pod-template-hash]
-- topologyKey: kubernetes.io/hostname
-  maxSkew: 1
-  whenUnsatisfiable: ScheduleAnyway
-  labelSelector: *pods
-  matchLabelKeys: [pod-template-hash]
-
-controlPlane:
-  topologySpreadConstraints: *spread

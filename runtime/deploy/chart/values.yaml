@@ -1,5 +1,5 @@
 # This chart uses the value names of the emissary-ingress chart, so that its values files work here. The end of this file lists
-# the values that have no effect. The chart does not install Emissary's CRDs: apply crds.yaml first, or use values-gateway-api.yaml.
+# the values that have no effect. The chart installs neither Gateway API's CRDs nor Emissary's, and uses those that the cluster has.
 
 # Replaces the chart's name in the names and labels of the created objects.
 nameOverride: ""
@@ -32,7 +32,7 @@ controlPlane:
   nodeSelector: {}
   tolerations: []
   affinity: {}
-  topologySpreadConstraints: []
+  topologySpreadConstraints: null
   # If set, replaces the top-level envRaw. Use it for credentials that the Envoy pods must not have.
   envRaw: []
   # Added to the top-level lists.
@@ -104,13 +104,14 @@ ingressClassResource:
   name: ambassador
   default: false
   controllerValue: getambassador.io/ingress-controller
-  # The chart also creates the class "chancery". It adopts new Ingresses without a class, unless another controller has an IngressClass.
-  # On GKE it adopts none. `helm template` alone cannot detect GKE, so set this to false there.
-  adoptClassless: true
+  # The chart also creates the class "chancery". With true, it adopts new Ingresses without a class, except on GKE. null adopts none,
+  # and fails an upgrade that would stop serving one. See docs/reference/ingress.md#ingresses-without-a-class.
+  adoptClassless: null
 
 # Create a GatewayClass, unless one of that name exists. `helm template` cannot detect that. Uninstalling keeps the class.
 gatewayClassResource:
-  enabled: false
+  # null creates it in a new release, if the cluster has Gateway API's CRDs.
+  enabled: null
   # The default is "chancery", or "chancery-ID" with env.AMBASSADOR_ID.
   name: ""
 
@@ -124,12 +125,8 @@ autoscaling:
   enabled: false
   minReplicas: 2
   maxReplicas: 5
-  # More pods do not lower the memory that the configuration needs, so values-production.yaml keeps only the CPU target.
+  # There is no memory target, because every pod holds the whole configuration.
   metrics:
-  - type: Resource
-    resource:
-      name: memory
-      target: {type: Utilization, averageUtilization: 100}
   - type: Resource
     resource:
       name: cpu
@@ -137,6 +134,7 @@ autoscaling:
   behavior: {}
 
 # maxUnavailable takes precedence over minAvailable. null creates no budget, nor does minAvailable: 1 with a single replica.
+# A DaemonSet gets one only with an integer in minAvailable, because Kubernetes supports no other budget for it.
 podDisruptionBudget:
   minAvailable: 1
 
@@ -167,7 +165,7 @@ jwksProxy: ""
 service:
   type: LoadBalancer
   # Apply type, loadBalancerClass, loadBalancerSourceRanges and externalTrafficPolicy only to the Services of Gateways.
-  # The main Service, which serves Ingresses and Mappings, is then ClusterIP, so loadBalancerIP and nodePort have no effect.
+  # The main Service, which serves Ingresses and Mappings, is then ClusterIP, so nodePort has no effect and loadBalancerIP is rejected.
   gatewaysOnly: false
   # An entry can also set protocol, nodePort, appProtocol and the container's hostPort.
   ports:
@@ -187,6 +185,8 @@ service:
   loadBalancerClass: ""
   loadBalancerIP: ""
   loadBalancerSourceRanges: []
+  # If it is empty, a LoadBalancer gets Local, which keeps the client's address, except with replacesEmissary.
+  # See docs/reference/client-address.md.
   externalTrafficPolicy: ""
   sessionAffinity: ""
   sessionAffinityConfig: {}
@@ -218,9 +218,9 @@ networkPolicy:
 
 rbac:
   create: true
-  # Add the roles NAME-tenant-view and NAME-tenant-edit to Kubernetes' view, edit and admin. See docs/reference/tenants.md.
-  # null does so in a new release without AMBASSADOR_ID or singleNamespace, and changes nothing in `helm upgrade`.
-  # `helm template`, which Argo CD uses, always counts as a new release.
+  # true adds the roles NAME-tenant-view and NAME-tenant-edit to Kubernetes' view, edit and admin, and false adds nothing.
+  # null adds only RoutePolicies to edit and admin, and nothing with AMBASSADOR_ID, singleNamespace or replacesEmissary.
+  # See docs/reference/tenants.md.
   aggregateTenantRoles: null
   # Groups that may read Gateways, RoutePolicies, Policies, PolicyExceptions and Translators in the platform's namespaces, which
   # must exist. This discloses header values, address lists, the settings of Wasm modules and every team's waived routes.
@@ -239,8 +239,8 @@ deploymentStrategy:
 progressDeadlines:
   ambassador: 600
 restartPolicy: ""
-# Must exceed CHANCERY_SHUTDOWN_DELAY (10s) plus CHANCERY_SHUTDOWN_GRACE (30s).
-terminationGracePeriodSeconds: 45
+# Must exceed CHANCERY_SHUTDOWN_DELAY (30s) plus CHANCERY_SHUTDOWN_GRACE (30s). Unless you set that delay, the chart raises a shorter period.
+terminationGracePeriodSeconds: 65
 lifecycle: {}
 
 initContainers: []
@@ -289,7 +289,8 @@ priorityClassName: ""
 nodeSelector: {}
 tolerations: []
 affinity: {}
-topologySpreadConstraints: []
+# null spreads the pods over zones and nodes, as far as the cluster has them. [] sets no constraints.
+topologySpreadConstraints: null
 
 # Settings for all listeners, which go into the ConfigMap chancery-defaults. An edit restarts no pod. See docs/reference/defaults.md.
 defaults: {}
@@ -307,7 +308,7 @@ ambassadorConfig: ""
 # Serves the Ingresses of ingress-nginx with their annotations. See docs/reference/ingress-nginx.md.
 ingressNginx:
   enabled: false
-  # The IngressClasses to adopt.
+  # The IngressClasses to adopt. Only the default can be combined with the variable CHANCERY_ADOPT_INGRESS_CLASSES.
   classes: [nginx]
   # Apply the annotation ssl-passthrough.
   sslPassthrough: false
@@ -333,7 +334,8 @@ envoyGateway:
 
 # The Module resource "ambassador". Every key except "enabled" goes into spec.config. It is not created if one is already in use.
 module:
-  enabled: true
+  # null creates it if the cluster has Emissary's CRDs. Without them, any other key that you set fails the installation.
+  enabled: null
   diagnostics:
     enabled: false
     # Serve the diagnostics page, which shows every tenant's routes, to other machines on port 8877.

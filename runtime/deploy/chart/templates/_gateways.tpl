@@ -12,7 +12,7 @@ CHANCERY_DEFAULT_LISTENERS: "true"
 {{- $ports := list }}
 {{- range .Values.service.ports }}{{ $ports = append $ports (int .targetPort) }}{{ end }}
 CHANCERY_GATEWAY_SERVICE_TEMPLATE: {{ default (include "chancery.fullname" .) .Values.service.nameOverride | quote }}
-CHANCERY_GATEWAY_SHARED_PORTS: {{ join "," $ports | quote }}
+CHANCERY_GATEWAY_SHARED_PORTS: {{ uniq $ports | join "," | quote }}
 {{- with .Values.gatewayServiceAnnotations }}
 CHANCERY_GATEWAY_SERVICE_ANNOTATIONS: {{ join "," . | quote }}
 {{- end }}
@@ -32,13 +32,27 @@ chancery.dev/udp-ports: {{ uniq $ports | join "," | quote }}
 {{- end }}
 {{- end -}}
 
+{{- /* The externalTrafficPolicy of a Service that has none in the values, or "" for Kubernetes' default: (list $ TYPE). */ -}}
+{{- define "chancery.defaultTrafficPolicy" -}}
+{{- if and (eq (last .) "LoadBalancer") (not (include "chancery.replacesEmissary" (first .))) }}Local{{ end -}}
+{{- end -}}
+
 {{- /*
 The "service" values that apply to the chart's own Services, as YAML. With gatewaysOnly, the load balancer's settings move into an
 annotation, from which Chancery copies them to the Services of Gateways.
 */ -}}
 {{- define "chancery.serviceValues" -}}
 {{- $service := deepCopy .Values.service -}}
+{{- if and $service.loadBalancerSourceRanges (ne $service.type "LoadBalancer") -}}
+  {{- fail (printf "service.loadBalancerSourceRanges cannot restrict a Service of the type %s. Set service.type=LoadBalancer, or remove the ranges." $service.type) -}}
+{{- end -}}
+{{- if not $service.externalTrafficPolicy -}}
+  {{- $_ := set $service "externalTrafficPolicy" (include "chancery.defaultTrafficPolicy" (list . $service.type)) -}}
+{{- end -}}
 {{- if $service.gatewaysOnly -}}
+  {{- if $service.loadBalancerIP -}}
+    {{- fail "service.loadBalancerIP has no effect with service.gatewaysOnly. Request the address in a Gateway's spec.addresses, or set service.gatewaysOnly=false." -}}
+  {{- end -}}
   {{- if not (include "chancery.gatewayServices" .) -}}
     {{- fail "service.gatewaysOnly needs a Service for each Gateway, which gatewayServices=false, hostNetwork and another namespace.name turn off. Set service.gatewaysOnly=false." -}}
   {{- end -}}
@@ -56,7 +70,6 @@ annotation, from which Chancery copies them to the Services of Gateways.
   {{- $_ := set $annotations "chancery.dev/gateway-service" (toJson $moved) -}}
   {{- $_ = set $service "annotations" $annotations -}}
   {{- $_ = set $service "type" "ClusterIP" -}}
-  {{- $_ = unset $service "loadBalancerIP" -}}
 {{- end -}}
 {{- toYaml $service -}}
 {{- end -}}

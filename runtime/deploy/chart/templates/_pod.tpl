@@ -29,7 +29,7 @@ spec:
   {{- else }}
   serviceAccountName: {{ include "chancery.serviceAccountName" $ }}
   {{- end }}
-  {{- with $.Values.terminationGracePeriodSeconds }}
+  {{- with include "chancery.terminationGracePeriod" (list $ .envRaw) }}
   terminationGracePeriodSeconds: {{ . }}
   {{- end }}
   {{- with $.Values.restartPolicy }}
@@ -106,7 +106,7 @@ spec:
       valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
     {{- end }}
     {{- end }}
-    {{- $env := dict "HOME" "/tmp" "CHANCERY_PUBLISH_DIAGNOSTICS" "false" "CHANCERY_SHUTDOWN_DELAY" "10s" "CHANCERY_SHUTDOWN_GRACE" "30s" "CHANCERY_STATE_DIR" "/var/lib/chancery" }}
+    {{- $env := dict "HOME" "/tmp" "CHANCERY_PUBLISH_DIAGNOSTICS" "false" "CHANCERY_SHUTDOWN_DELAY" "30s" "CHANCERY_SHUTDOWN_GRACE" "30s" "CHANCERY_STATE_DIR" "/var/lib/chancery" }}
     {{- $env = merge $env (fromYaml (include "chancery.gatewayEnv" $)) }}
     {{- $ipv6 := or (hasSuffix "DualStack" (default "" $.Values.service.ipFamilyPolicy)) (has "IPv6" (default list $.Values.service.ipFamilies)) }}
     {{- $ownAddress := or (has "CHANCERY_BIND_ADDRESS" $defined) (has "AMBASSADOR_ENVOY_BIND_ADDRESS" $defined) }}
@@ -163,11 +163,18 @@ spec:
     {{- $env = merge $env (dict "CHANCERY_APIEXT_ADDRESS" "0.0.0.0:9444" "CHANCERY_APIEXT_SERVICE" "chancery-apiext") }}
     {{- end }}
     {{- if ($.Values.ingressNginx).enabled }}
-    {{- $_ := set $env "CHANCERY_ADOPT_INGRESS_CLASSES" (join "," (default (list "nginx") $.Values.ingressNginx.classes)) }}
+    {{- $classes := join "," (default (list "nginx") $.Values.ingressNginx.classes) }}
+    {{- if and (ne $classes "nginx") (has "CHANCERY_ADOPT_INGRESS_CLASSES" $defined) }}
+    {{- fail "Set either ingressNginx.classes or the variable CHANCERY_ADOPT_INGRESS_CLASSES, not both." }}
+    {{- end }}
+    {{- $_ := set $env "CHANCERY_ADOPT_INGRESS_CLASSES" $classes }}
     {{- with $.Values.ingressNginx.defaultCertificate }}{{ $_ := set $env "CHANCERY_DEFAULT_CERTIFICATE" . }}{{ end }}
     {{- with $.Values.ingressNginx.secretNamespaces }}{{ $_ := set $env "CHANCERY_INGRESS_SECRET_NAMESPACES" (join "," .) }}{{ end }}
     {{- end }}
     {{- if ($.Values.envoyGateway).enabled }}
+    {{- if and $.Values.envoyGateway.classes (has "CHANCERY_ADOPT_GATEWAY_CLASSES" $defined) }}
+    {{- fail "Set either envoyGateway.classes or the variable CHANCERY_ADOPT_GATEWAY_CLASSES, not both." }}
+    {{- end }}
     {{- with $.Values.envoyGateway.classes }}{{ $_ := set $env "CHANCERY_ADOPT_GATEWAY_CLASSES" (join "," .) }}{{ end }}
     {{- end }}
     {{- range $name, $value := merge $userEnv $env }}
@@ -181,14 +188,7 @@ spec:
     {{- if .controlPlane }}
     - {name: xds, containerPort: 8004}
     {{- else }}
-    {{- range $.Values.service.ports }}
-    - name: {{ .name }}
-      containerPort: {{ int .targetPort }}
-      protocol: {{ default "TCP" .protocol }}
-      {{- with .hostPort }}
-      hostPort: {{ . }}
-      {{- end }}
-    {{- end }}
+    {{- include "chancery.trafficPorts" $ | trim | nindent 4 }}
     {{- end }}
     - {name: admin, containerPort: 8877}
     {{- if and (not $proxy) (include "chancery.servesSnapshots" $) }}
@@ -260,9 +260,15 @@ spec:
   affinity:
     {{- toYaml . | nindent 4 }}
   {{- end }}
-  {{- with $.Values.topologySpreadConstraints }}
+  {{- if not (kindIs "slice" $.Values.topologySpreadConstraints) }}
+  {{- $selector := dict "matchLabels" .labels }}
   topologySpreadConstraints:
-    {{- toYaml . | nindent 4 }}
+  {{- range list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
+  - {topologyKey: {{ . }}, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway, labelSelector: {{ toJson $selector }}, matchLabelKeys: [pod-template-hash]}
+  {{- end }}
+  {{- else if $.Values.topologySpreadConstraints }}
+  topologySpreadConstraints:
+    {{- toYaml $.Values.topologySpreadConstraints | nindent 4 }}
   {{- end }}
   volumes:
   - name: tmp
@@ -293,6 +299,22 @@ spec:
   {{- with $.Values.volumes }}
   {{- toYaml . | nindent 2 }}
   {{- end }}
+{{- end -}}
+
+{{- /*
+The pod's terminationGracePeriodSeconds, or "": (list $ ENV_RAW). It always covers the chart's own shutdown delay, because the value
+may have been chosen for a shorter one, and `helm upgrade --reuse-values` keeps the default of an earlier chart.
+*/ -}}
+{{- define "chancery.terminationGracePeriod" -}}
+{{- $period := (first .).Values.terminationGracePeriodSeconds -}}
+{{- $env := fromYaml (include "chancery.effectiveEnv" .) -}}
+{{- if not (hasKey $env "CHANCERY_SHUTDOWN_DELAY") -}}
+  {{- /* Only dateModify parses a duration. */ -}}
+  {{- $start := toDate "2006" "2000" -}}
+  {{- $grace := sub (dateModify (default "30s" $env.CHANCERY_SHUTDOWN_GRACE) $start | unixEpoch) (unixEpoch $start) -}}
+  {{- $period = max $period (add 30 $grace 5) -}}
+{{- end -}}
+{{- with $period }}{{ int . }}{{ end -}}
 {{- end -}}
 
 {{- define "chancery.image" -}}

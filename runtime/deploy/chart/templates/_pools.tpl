@@ -20,6 +20,15 @@ chancery.dev/pool: {{ last . | quote }}
 {{- $pools := dict -}}
 {{- range $pool, $own := .Values.pools -}}
   {{- $service := deepCopy (default dict $own.service) -}}
+  {{- $type := default $.Values.service.type $service.type -}}
+  {{- if and $service.loadBalancerSourceRanges (ne $type "LoadBalancer") -}}
+    {{- fail (printf "pools.%s.service.loadBalancerSourceRanges cannot restrict a Service of the type %s. Set the pool's service.type=LoadBalancer, or remove the ranges." $pool $type) -}}
+  {{- end -}}
+  {{- /* A pool with another type must not inherit the default of the main Service's type. */ -}}
+  {{- $hasWrittenPolicy := or $service.externalTrafficPolicy $.Values.service.externalTrafficPolicy -}}
+  {{- if and (ne $type $.Values.service.type) (not $hasWrittenPolicy) -}}
+    {{- $_ := set $service "externalTrafficPolicy" (include "chancery.defaultTrafficPolicy" (list $ $type) | default "Cluster") -}}
+  {{- end -}}
   {{- $_ := set $service "selector" (fromYaml (include "chancery.poolSelector" (list $ $pool))) -}}
   {{- $_ = set $pools $pool $service -}}
 {{- end -}}

@@ -23,7 +23,10 @@ spec:
 {{- with $.Values.podDisruptionBudget }}
 {{- /* The default budget would block the eviction of a single replica forever. */}}
 {{- $replicas := int (ternary $.Values.autoscaling.minReplicas $.Values.replicaCount $.Values.autoscaling.enabled) }}
-{{- if or $.Values.daemonSet (gt $replicas 1) (hasKey . "maxUnavailable") (ne (toString .minAvailable) "1") }}
+{{- $allowsEviction := or $.Values.daemonSet (gt $replicas 1) (hasKey . "maxUnavailable") (ne (toString .minAvailable) "1") }}
+{{- /* Kubernetes computes these budgets from the scale subresource, which a DaemonSet lacks. */}}
+{{- $needsScale := or (hasKey . "maxUnavailable") (hasSuffix "%" (toString .minAvailable)) }}
+{{- if and $allowsEviction (not (and $.Values.daemonSet $needsScale)) }}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

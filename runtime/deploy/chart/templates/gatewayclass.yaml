@@ -13,7 +13,7 @@ spec:
   parametersRef: {group: chancery.dev, kind: Pool, name: {{ quote . }}}
   {{- end }}
 {{- end -}}
-{{- if and (.Values.gatewayClassResource).enabled (not (include "chancery.existingGatewayClass" .)) }}
+{{- if and (include "chancery.wantsGatewayClass" .) (not (include "chancery.existingGatewayClass" .)) }}
 {{- include "chancery.gatewayClass" (dict "root" $ "name" (include "chancery.gatewayClassName" .)) }}
 {{- end }}
 {{- range $pool, $_ := .Values.pools }}

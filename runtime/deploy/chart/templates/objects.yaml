@@ -1,8 +1,8 @@
 {{- $id := include "chancery.ambassadorID" . | trim -}}
-{{- /* `helm template` has no discovered kinds, or no lookup, so it cannot know that a CRD is missing. */ -}}
-{{- $lacksCRDs := and (.Capabilities.APIVersions.Has "v1/Service") (not (.Capabilities.APIVersions.Has "getambassador.io/v3alpha1")) -}}
-{{- if and .Values.module.enabled $lacksCRDs (lookup "v1" "Namespace" "" "kube-system") }}
-{{- fail "module.enabled needs Emissary's CRDs, which this cluster lacks. For Gateway API, pass the chart's values-gateway-api.yaml with --values. For Emissary's kinds, apply crds.yaml first." }}
+{{- /* Without lookup, as in Argo CD, the CRDs may be part of the same sync. */ -}}
+{{- if and (include "chancery.wantsModule" .) (include "chancery.lacksEmissaryCRDs" .) (lookup "v1" "Namespace" "" "kube-system") }}
+{{- $values := keys (fromYaml (include "chancery.writtenModuleSettings" .)) | sortAlpha | join ", module." | default "enabled" }}
+{{- fail (printf "module.%s needs Emissary's CRDs, which this cluster lacks. Apply runtime/deploy/crds.yaml first, or remove that from your values." $values) }}
 {{- end }}
 {{- if and .Values.createNamespace (not (include "chancery.hasOtherOwner" (list $ "v1" "Namespace" (include "chancery.namespace" .)))) }}
 apiVersion: v1
@@ -28,6 +28,7 @@ spec:
 {{- /* Argo CD removes the suffix of the version, but passes the cluster's APIs. */}}
 {{- $gke := or (contains "-gke" $.Capabilities.KubeVersion.Version) ($.Capabilities.APIVersions.Has "networking.gke.io/v1") ($.Capabilities.APIVersions.Has "cloud.google.com/v1") }}
 {{- $adopt := and .adoptClassless (not $gke) }}
+{{- if not (kindIs "bool" .adoptClassless) }}{{ include "chancery.failForAdoptedIngresses" $ }}{{ end }}
 apiVersion: networking.k8s.io/v1
 kind: IngressClass
 metadata:
@@ -47,7 +48,7 @@ data:
   ambassadorConfig: {{ toJson . }}
 ---
 {{- end }}
-{{- if and .Values.module.enabled (not (include "chancery.existing" (dict "root" $ "kind" "Module" "name" "ambassador"))) }}
+{{- if and (include "chancery.wantsModule" .) (not (include "chancery.existing" (dict "root" $ "kind" "Module" "name" "ambassador"))) }}
 apiVersion: getambassador.io/v3alpha1
 kind: Module
 metadata:
@@ -131,8 +132,14 @@ metadata:
   {{- include "chancery.metadata" (dict "root" $ "name" (printf "%s-test-ready" (include "chancery.fullname" .)) "labels" (dict "chancery.dev/test" .Release.Name) "annotations" (dict "helm.sh/hook" "test")) | nindent 2 }}
 spec:
   restartPolicy: Never
+  {{- with .Values.security.podSecurityContext }}
+  securityContext: {{ toJson . }}
+  {{- end }}
   containers:
   - name: wget
     image: {{ .Values.test.image }}
+    {{- with .Values.security.containerSecurityContext }}
+    securityContext: {{ toJson . }}
+    {{- end }}
     command: [wget, -O-, {{ printf "http://%s-admin:%v/ambassador/v0/check_ready" (include "chancery.fullname" .) .Values.adminService.port | quote }}]
 {{- end }}

@@ -16,7 +16,8 @@ spec:
   {{- range $.Values.service.ports }}
   - name: {{ .name }}
     port: {{ int .port }}
-    targetPort: {{ .name }}
+    {{- /* The container has only one name for a shared port. */}}
+    targetPort: {{ if include "chancery.sharesTarget" (list $ .) }}{{ int .targetPort }}{{ else }}{{ .name }}{{ end }}
     protocol: {{ default "TCP" .protocol }}
     {{- with and (not $service.gatewaysOnly) .nodePort }}
     nodePort: {{ . }}

@@ -10,7 +10,7 @@ ConsulResolver makes the control plane connect to any address, so these kinds ar
 {{- $readOnly := dict "getambassador.io" (list "consulresolvers" "listeners") "gateway.networking.k8s.io" (list "gateways") "reports.chancery.dev" (list "tenantreports") }}
 {{- range $role, $builtIn := dict "view" (list "view" "edit" "admin") "edit" (list "edit" "admin") }}
 {{- $labels := dict }}
-{{- if include "chancery.aggregatesRoles" $ }}
+{{- if $.Values.rbac.aggregateTenantRoles }}
 {{- range $builtIn }}{{ $_ := set $labels (printf "rbac.authorization.k8s.io/aggregate-to-%s" .) "true" }}{{ end }}
 {{- end }}
 ---
@@ -32,5 +32,19 @@ rules:
 - apiGroups: [""]
   resources: [events]
   verbs: [get, list, watch]
+{{- end }}
+{{- $isMainInstallation := not (or .Values.scope.singleNamespace (include "chancery.hasOwnID" .) (include "chancery.replacesEmissary" .)) }}
+{{- if and $isMainInstallation (not (kindIs "bool" .Values.rbac.aggregateTenantRoles)) }}
+{{- /* Editors can write Ingresses. Without this role, a chart with an Ingress and its guard would create only the open Ingress. */}}
+{{- $labels := dict "rbac.authorization.k8s.io/aggregate-to-edit" "true" "rbac.authorization.k8s.io/aggregate-to-admin" "true" }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  {{- include "chancery.metadata" (dict "root" $ "name" (printf "%s-route-policies" (include "chancery.rbacName" $)) "cluster" true "labels" $labels) | nindent 2 }}
+rules:
+- apiGroups: [chancery.dev]
+  resources: [routepolicies]
+  verbs: [get, list, watch, create, update, patch, delete, deletecollection]
 {{- end }}
 {{- end }}
