@@ -39,6 +39,6 @@ func TestReviewComparesAnIngressWithoutAClass(t *testing.T) {
 	runReviews(t, repository, []reviewCase{
 		{name: "its guard is removed", script: "rm base/office.yaml", exit: exitErrors, want: []string{"access widens"}},
 		{name: "the adoption ends", base: fileTexts{"base/class.yaml": installedIngressClass("true")}, script: "sed -i s/true/false/ base/class.yaml",
-			exit: exitErrors, want: []string{"wiki"}},
+			exit: exitUsage, want: []string{"the Ingress is not served", "can reject requests: Ingress/default/wiki"}},
 	})
 }

@@ -165,6 +165,16 @@ func TestHelmNeedsNoValuesFile(t *testing.T) {
 	}
 }
 
+func TestUpgradeKeepsRepeatedContainerPorts(t *testing.T) {
+	t.Parallel()
+	config := kubetest.Dedicated(t).Config()
+	r := plainRelease{t, oldestHelm, kubetest.Kubeconfig(t, config)}
+	const ports = `--set-json=service.ports=[{"name":"http","port":80,"targetPort":8080,"hostPort":80},{"name":"https","port":443,"targetPort":8080,"hostPort":443}]`
+	r.expect("install chancery chart --create-namespace "+ports, "STATUS: deployed")
+	withoutHostPorts := strings.NewReplacer(`,"hostPort":80`, "", `,"hostPort":443`, "").Replace(ports)
+	r.expect("upgrade chancery chart --dry-run=server "+withoutHostPorts, "name: https\n          containerPort: 8080")
+}
+
 func TestIngressWithoutAClassGetsAnEvent(t *testing.T) {
 	t.Parallel()
 	config := kubetest.Dedicated(t).Config()

@@ -11,13 +11,33 @@
 {{- if gt (sub (len $keys) (len (without $keys $key))) 1 }}true{{ end -}}
 {{- end -}}
 
-{{- /* The container ports for service.ports, as a YAML list. A target appears once, unless it has several host ports. */ -}}
+{{- /* The ports of the live workload's containers, as a YAML list of NAME:NUMBER. */ -}}
+{{- define "chancery.livePorts" -}}
+{{- $workload := lookup "apps/v1" (ternary "DaemonSet" "Deployment" .Values.daemonSet) (include "chancery.namespace" .) (include "chancery.workloadName" .) -}}
+{{- range dig "spec" "template" "spec" "containers" list $workload }}
+{{- range .ports }}
+- {{ printf "%v:%d" .name (int .containerPort) | quote }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{- /*
+The container ports for service.ports, as a YAML list. A target appears once, unless it has several host ports, or the live workload
+repeats it. Helm 3 accepts that, but its rollback would restore only one of the names, and the other port would refuse connections.
+*/ -}}
 {{- define "chancery.trafficPorts" -}}
+{{- $live := fromYamlArray (include "chancery.livePorts" .) -}}
 {{- $written := list "8877/TCP" -}}
-{{- range .Values.service.ports }}{{ if .hostPort }}{{ $written = append $written (include "chancery.targetKey" .) }}{{ end }}{{ end -}}
+{{- $required := list -}}
+{{- range .Values.service.ports -}}
+  {{- if or .hostPort (has (printf "%s:%d" .name (int .targetPort)) $live) -}}
+    {{- $required = append $required .name -}}
+    {{- $written = append $written (include "chancery.targetKey" .) -}}
+  {{- end -}}
+{{- end -}}
 {{- range .Values.service.ports }}
 {{- $key := include "chancery.targetKey" . }}
-{{- if or .hostPort (not (has $key $written)) }}
+{{- if or (has .name $required) (not (has $key $written)) }}
 {{- $written = append $written $key }}
 - name: {{ .name }}
   containerPort: {{ int .targetPort }}
