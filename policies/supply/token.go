@@ -15,7 +15,8 @@ func (r Remote) checkToken(paths []string) error {
 	var receiver string
 	for _, path := range paths {
 		u, err := url.Parse(path)
-		if err != nil || u.Scheme != "http" && u.Scheme != "https" { // Such a source gets no token.
+		getsToken := err == nil && strings.HasPrefix(u.Scheme, "http")
+		if !getsToken {
 			continue
 		}
 		host := strings.TrimSuffix(strings.ToLower(u.Host), ":443")

@@ -1,4 +1,4 @@
-# Ingresses that name no class where none is the default: one of a file is told, for nobody will serve it; one that a cluster has is another controller's.
+# Ingresses that name no class where none is the default get a warning, whether they come from a file or a cluster.
 {apiVersion: getambassador.io/v3alpha1, kind: Listener, metadata: {name: http, namespace: gw}, spec: {port: 8080, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}}}
 ---
 {apiVersion: networking.k8s.io/v1, kind: IngressClass, metadata: {name: chancery}, spec: {controller: chancery.dev/ingress-controller}}
