@@ -158,7 +158,7 @@ spec:
     rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: chancery}
+      labels: {app.kubernetes.io/name: chancery, chancery.dev/webhook: secret-path}
       annotations:
         prometheus.io/scrape: "true"
         prometheus.io/port: "8877"
@@ -288,11 +288,13 @@ metadata:
   namespace: chancery
   labels: {app.kubernetes.io/name: chancery}
 spec:
-  selector: {app.kubernetes.io/name: chancery}
+  # During a rollout, pods of 0.15.0 would reject the webhook's secret path.
+  selector: {app.kubernetes.io/name: chancery, chancery.dev/webhook: secret-path}
   ports:
   - {name: webhook, port: 443, targetPort: webhook}
 ---
 # Rejects invalid objects when they are applied. Objects stored while the webhook is unavailable are validated before they are served.
+# Chancery adds its CA and a secret path to each clientConfig.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:
@@ -306,7 +308,7 @@ webhooks:
   matchPolicy: Exact
   timeoutSeconds: 5
   clientConfig:
-    service: {name: chancery-webhook, namespace: chancery, path: /webhooks/admission}
+    service: {name: chancery-webhook, namespace: chancery}
   rules:
   - apiGroups: [getambassador.io, chancery.dev]
     apiVersions: [v1, v2, v3alpha1, v1alpha1]
@@ -355,7 +357,7 @@ webhooks:
   reinvocationPolicy: IfNeeded
   timeoutSeconds: 5
   clientConfig:
-    service: {name: chancery-webhook, namespace: chancery, path: /webhooks/mutation}
+    service: {name: chancery-webhook, namespace: chancery}
   rules:
   - apiGroups: [getambassador.io, chancery.dev]
     apiVersions: [v1, v2, v3alpha1, v1alpha1]

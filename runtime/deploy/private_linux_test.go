@@ -58,9 +58,9 @@ func TestOtherMachinesGetOnlyProbesAndMetrics(t *testing.T) {
 		// reachable has the ports that accept other machines, apart from Envoy's listeners for Gateways.
 		reachable []int
 	}{
-		{"chart", "chancery", rendered(t, "chancery", "chancery", "{createNamespace: true}"), []int{8080, 8443, 8877, 9443}},
-		{"split mode", "chancery-control-plane", rendered(t, "chancery", "chancery", "{createNamespace: true, mode: split}"), []int{8004, 8080, 8443, 8877, 8878, 9443}},
-		{"install.yaml", "chancery", kubetest.Objects(t, manifest), []int{8080, 8443, 8877, 9443}},
+		{"chart", "chancery", rendered(t, "chancery", "chancery", "{createNamespace: true}"), []int{8080, 8877, 9443}},
+		{"split mode", "chancery-control-plane", rendered(t, "chancery", "chancery", "{createNamespace: true, mode: split}"), []int{8004, 8080, 8877, 8878, 9443}},
+		{"install.yaml", "chancery", kubetest.Objects(t, manifest), []int{8080, 8877, 9443}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cluster := kubetest.Dedicated(t)
@@ -83,7 +83,7 @@ func TestOtherMachinesGetOnlyProbesAndMetrics(t *testing.T) {
 				g.args = strings.Fields(local.Replace(strings.Join(pod.Containers[0].Args, " ")))
 				g.args = slices.Concat(g.args, flags, []string{"--envoy-concurrency=1", "--shutdown-delay=0s", "--shutdown-grace=0s"})
 				g.args = slices.DeleteFunc(g.args, func(arg string) bool { return strings.HasPrefix(arg, "--state-dir=") })
-				g.env = slices.Concat(g.env, podEnv(pod), []string{"AMBASSADOR_NAMESPACE=chancery", "CHANCERY_STATE_DIR=" + g.state, "TMPDIR=" + t.TempDir()})
+				g.env = slices.Concat(g.env, podEnv(pod), []string{"AMBASSADOR_NAMESPACE=chancery", "CHANCERY_STATE_DIR=" + g.state})
 				g.start()
 				g.ready()
 			}

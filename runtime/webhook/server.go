@@ -61,8 +61,8 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	s.slots = make(chan struct{}, maxConcurrentReviews)
 	s.Authority.Known = func(bundle []byte) bool { return bytes.Equal(s.published, bundle) }
 	handler := http.NewServeMux()
-	handler.HandleFunc("POST "+Path+"/{token}", func(w http.ResponseWriter, r *http.Request) { s.review(w, r, false) })
-	handler.HandleFunc("POST "+MutationPath+"/{token}", func(w http.ResponseWriter, r *http.Request) { s.review(w, r, true) })
+	handler.HandleFunc("POST "+Path+"/{token}", s.reviewForAPIServer(false))
+	handler.HandleFunc("POST "+MutationPath+"/{token}", s.reviewForAPIServer(true))
 	server := &http.Server{
 		Handler: handler, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute,
 		TLSConfig: &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: s.Authority.Certificate},
@@ -90,11 +90,18 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	}
 }
 
-func (s *Server) review(w http.ResponseWriter, r *http.Request, mutate bool) {
-	if !s.tokens.accepts(r.PathValue("token"), s.Authority.now()) {
-		http.NotFound(w, r)
-		return
+// reviewForAPIServer returns a handler that reads no request without a valid token.
+func (s *Server) reviewForAPIServer(mutate bool) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if !s.tokens.accepts(r.PathValue("token"), s.Authority.now()) {
+			http.NotFound(w, r)
+			return
+		}
+		s.review(w, r, mutate)
 	}
+}
+
+func (s *Server) review(w http.ResponseWriter, r *http.Request, mutate bool) {
 	ctx, cancel := context.WithTimeout(r.Context(), reviewTimeout(r))
 	defer cancel()
 	select {

@@ -35,7 +35,7 @@ SIGTERM and Ctrl-C wait for in-flight requests; a second Ctrl-C exits immediatel
 With --envoy-base-id, SIGHUP hot restarts Envoy from the binary that is currently on disk.
 
 Default ports:
-  8877  health and diagnostics: /ambassador/v0/check_alive, check_ready, diag/ (add ?json=true for JSON), /metrics
+  8877  /metrics, /ambassador/v0/check_alive, check_ready, and on loopback diag/ (add ?json=true for JSON)
   8003  xDS, loopback only
   8001  Envoy's admin interface, loopback only
   8006  Envoy's ready listener, loopback only`,
