@@ -73,6 +73,7 @@ var releasedVersions = []releasedVersion{
 	// Once the Translator's Rego no longer compiles, only its stored version guards this route.
 	{13, "d53cd28d", map[string]int{"/inline": http.StatusMovedPermanently, "/inline/private": http.StatusForbidden}},
 	{14, "adad952c", nil},
+	{15, "68aac356", nil},
 }
 
 // releaseOf returns the version 0.MINOR.0.
