@@ -1,23 +1,17 @@
 package effective
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // This file gives a route that no listener serves the settings that it would have. Otherwise a missing certificate would make a
 // rule deny the route for a timeout that a RoutePolicy sets.
 
-// The inputs of unserved routes depend on these.
-var (
-	// defaultPlaces stands for all Listener resources and closed Hosts.
-	defaultPlaces = Dependency{Table: "default places"}
-	ceilings      = Dependency{Table: "ceilings"}
-)
+// The inputs of unserved routes depend on the ceilings of merge policies.
+var ceilings = Dependency{Table: "ceilings"}
 
 // CeilingsChanged records that merge policies can give other results.
 func (t *Tracker) CeilingsChanged() { t.outdated = append(t.outdated, ceilings) }
@@ -38,10 +32,10 @@ func (t *Tracker) updatePlaces(ref ir.Origin, old, now *ir.Fragments) {
 			t.outdated = append(t.outdated, Dependency{"section", s.Name})
 			setOrDelete(t.sectionsByName, s.Name, s, f == now)
 		}
-		isClosed := func(h *ir.HostFragment) bool { return h.Closed != "" }
-		if len(f.Listeners) > 0 || slices.ContainsFunc(f.Hosts, isClosed) {
-			t.outdated = append(t.outdated, defaultPlaces)
+		if dependencies := dependenciesOnPlaces(f); dependencies != nil {
+			t.outdated = append(t.outdated, dependencies...)
 			setOrDelete(t.defaultPlaces, ref, f, f == now)
+			t.places = nil
 		}
 	}
 }
@@ -97,31 +91,13 @@ func (b *builder) placeOf(f *ir.RouteFragment) (p place) {
 	if f.Section != "" {
 		return b.placeOnSection(f.Section)
 	}
-	b.reads = append(b.reads, defaultPlaces)
-	for _, ref := range slices.SortedFunc(maps.Keys(b.defaultPlaces), ir.Origin.Compare) {
-		for _, l := range b.defaultPlaces[ref].Listeners {
-			if p.filters == nil && l.Chain != nil {
-				p.filters = l.Chain.Filters
-			}
-		}
-		for _, h := range b.defaultPlaces[ref].Hosts {
-			if !p.isClosed() && wouldServe(h, f) {
-				p.parent = []ir.Origin{ref}
-				p.tls = awaitedTLS(h.Demanding)
-				b.reads = append(b.reads, Dependency{"policies", ref.String()})
-			}
-		}
+	p.filters = b.places.filters
+	if h := b.closedHostOf(f); h != nil {
+		p.parent = []ir.Origin{h.object}
+		p.tls = awaitedTLS(h.Demanding)
+		b.reads = append(b.reads, Dependency{"policies", h.object.String()})
 	}
 	return p
-}
-
-func wouldServe(h *ir.HostFragment, f *ir.RouteFragment) bool {
-	for key, value := range h.Select {
-		if f.Labels[key] != value {
-			return false
-		}
-	}
-	return f.Hosts.Kind != ir.HostGlob || hostname.Overlaps(h.SNI, hostname.WithoutPort(f.Hosts.Value))
 }
 
 // unservedHTTPRoutes adds the fragments of one route.
