@@ -1,6 +1,7 @@
 package endtoend
 
 import (
+	"encoding/base64"
 	"fmt"
 	"maps"
 	"net/http"
@@ -245,6 +246,11 @@ func TestMCPSessionsKeepTheirPodAndTheServersID(t *testing.T) {
 				for range 4 {
 					testenv.Equal(t, kind+" "+path, s.get(kind, path, "Mcp-Session-Id", id).status, 200)
 				}
+			}
+			address, _, _ := strings.Cut(s.get(kind, path).header.Get("Mcp-Session-Id"), ";")
+			for id, want := range map[string]int{"\nab": 400, "a\rb": 400, "ab\n": 400, "abc\x00": 400, "a": 404, "ab": 404, "~0 A!": 404} {
+				envelope := address + ";UV:" + base64.StdEncoding.EncodeToString([]byte(id))
+				testenv.Equal(t, fmt.Sprintf("%s %s with the ID %q", kind, path, id), s.get(kind, path, "Mcp-Session-Id", envelope).status, want)
 			}
 		}
 		for _, kind := range routeKinds {

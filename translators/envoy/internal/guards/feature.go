@@ -45,6 +45,7 @@ const (
 	orderOneIdentity
 	orderAuthorization
 	orderGRPCWeb
+	orderSessionID
 	orderAfterAuth
 	orderSession
 	orderRateLimit
@@ -96,7 +97,11 @@ type featureFilter struct {
 
 // mustPass reports whether a request gets 403 if it changes to the filter's route without having passed the filter.
 func (x *featureFilter) mustPass() bool {
-	return x.order != orderClientLimit && x.order != orderRateLimit && x.order != orderSession && x.order != orderGRPCWeb
+	switch x.order {
+	case orderClientLimit, orderRateLimit, orderSessionID, orderSession, orderGRPCWeb:
+		return false
+	}
+	return true
 }
 
 // followsAuthServers reports whether the filter must run after the auth servers that precede it in the route's features.

@@ -2,14 +2,19 @@ package guards
 
 import (
 	"cmp"
+	"net/http"
 	"strings"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	faultv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/fault/v3"
 	sessionv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/stateful_session/v3"
 	cookiev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/http/stateful_session/cookie/v3"
 	envelopev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/http/stateful_session/envelope/v3"
 	headerv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/http/stateful_session/header/v3"
 	httpv3 "github.com/envoyproxy/go-control-plane/envoy/type/http/v3"
+	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
+	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
@@ -31,6 +36,7 @@ func translateSessionPersistence(b *featureBuilder, c *ir.SessionPersistence) {
 	if strings.EqualFold(c.Header, mcpSessionHeader) {
 		extension = "envoy.http.stateful_session.envelope"
 		state = &envelopev3.EnvelopeSessionState{Header: &envelopev3.EnvelopeSessionState_Header{Name: mcpSessionHeader}}
+		b.add(orderSessionID, rejectControlCharacters(&b.Errs))
 	}
 	if c.Cookie != "" {
 		checks.HeaderValue("path", &ir.HeaderValue{Name: "set-cookie", Value: c.Path}, &b.Errs)
@@ -43,4 +49,20 @@ func translateSessionPersistence(b *featureBuilder, c *ir.SessionPersistence) {
 	}
 	config := &sessionv3.StatefulSession{SessionState: &corev3.TypedExtensionConfig{Name: extension, TypedConfig: b.Errs.Pack("", state)}}
 	b.add(orderSession, config)
+}
+
+// encodedControl matches an envelope whose ID, which follows "UV:" in base64, has a byte below 0x20. Each alternative is for one of
+// the three bytes of a group of four characters.
+const encodedControl = `.*;UV:(?:[+-z]{4})*(?:[A-H]|[+-z][ABQRghwx][+-9A-z]|[+-z]{2}[AEIMQUYcgkosw048][A-Za-f]).*`
+
+// rejectControlCharacters responds with 400 to an ID that Envoy would decode to an invalid header, and then fail with 503.
+func rejectControlCharacters(f *checks.Errors) *faultv3.HTTPFault {
+	value := &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_SafeRegex{SafeRegex: build.Regex("", encodedControl, f)}}
+	return &faultv3.HTTPFault{
+		Headers: []*routev3.HeaderMatcher{{Name: mcpSessionHeader, HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{StringMatch: value}}},
+		Abort: &faultv3.FaultAbort{
+			ErrorType:  &faultv3.FaultAbort_HttpStatus{HttpStatus: http.StatusBadRequest},
+			Percentage: &typev3.FractionalPercent{Numerator: 100},
+		},
+	}
 }
