@@ -133,7 +133,7 @@ func TestMergeAcrossRouteKinds(t *testing.T) {
 	for name, c := range map[string]struct{ manifest, rego, want string }{
 		"Ingress and Mapping": {mixed, youngestWins, "old spec.rules[0].http.paths[0].path error; young 700"},
 		"their fields":        {mixed, shortestTimeout, "young spec.prefix info; old 700"},
-		"kind not matched":    {mixed, "# METADATA\n# custom: {match: {kinds: [Mapping]}}\n" + youngestWins, "; old 3000; young 700"},
+		"kind not matched":    {mixed, "# METADATA\n# custom: {match: {kinds: [Mapping]}}\n" + youngestWins, "; old 30000; young 700"},
 		"HTTPRoutes":          {http, youngestWins, "old spec.rules[0].matches error; young 2000"},
 		"unlimited timeout":   {http, shortestTimeout, "young spec.rules[0].matches info; old 2000"},
 		"failing policy":      {http, "package chancery.merge.p\nresolve := {\"winner\": \"x\"}", "young spec.rules[0].matches error; old 0"},

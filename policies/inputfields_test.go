@@ -199,8 +199,10 @@ func TestGuardrailsSeeTheTimeoutOfAnIngress(t *testing.T) {
 		"data: {defaults.yaml: 'ingressDefaults: HTTPRoute'}}\n"
 	const longTry = "retry: {perTryTimeout: 1h}"
 	for _, one := range []struct{ name, objects, want string }{
-		{"default", "", "[3000, false]"},
-		{"no retries", routePolicy("Ingress", "retry: {attempts: 0}"), "[3000, false]"},
+		{"default", "", "[30000, false]"},
+		{"no retries", routePolicy("Ingress", "retry: {attempts: 0}"), "[30000, false]"},
+		{"retries", routePolicy("Ingress", "retry: {attempts: 2}"), "[30000, false]"},
+		{"conditions that repeat a slow POST", routePolicy("Ingress", "retry: {conditions: [5xx]}"), "[0, true]"},
 		{"long try", routePolicy("Ingress", longTry), "[3600000, false]"},
 		{"long try within a timeout", routePolicy("Ingress", longTry+", timeouts: {request: 3s}"), "[3000, false]"},
 		{"ingressDefaults", likeHTTPRoute, "[0, true]"},

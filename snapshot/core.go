@@ -30,6 +30,8 @@ type Service struct {
 	TrafficDistribution string `json:"trafficDistribution,omitempty"`
 	// HasSelector is set if Kubernetes derives the Service's endpoints from the Pods of its namespace.
 	HasSelector bool `json:"-"`
+	// HasSessionAffinity is set if kube-proxy sends the connections of one client to the same pod.
+	HasSessionAffinity bool `json:"-"`
 }
 
 // ServicePort is one port of a Service. TargetPort is a number or a name, "" when absent (then it equals Port).

@@ -42,14 +42,30 @@ func TestTeamsHostLeavesTheDefaultCertificateToIngressRules(t *testing.T) {
 			}
 		})
 	}
-	for name, c := range map[string]struct{ setting, id, spec string }{
-		"platform's Host":            {"default/tls", "default/h", "hostname: lab.example"},
-		"platform's unreadable Host": {"default/tls", "default/h", "hostname: []"},
-		"without the setting":        {"", "other/h", "hostname: lab.example"},
+	for name, c := range map[string]struct{ setting, id, spec, want string }{
+		"platform's Host":            {"default/tls", "default/h", "hostname: lab.example", web},
+		"platform's unreadable Host": {"default/tls", "default/h", "hostname: []", " => 404"},
+		"without the setting":        {"", "other/h", "hostname: lab.example", web},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := compileAdoptedIngresses(t, emissary.Options{DefaultCertificate: c.setting}, base+manifestOf("Host", c.id, c.spec))
-			expectRoutes(t, r, "shop.test/ => 404")
+			expectRoutes(t, r, "shop.test/"+c.want, "shop.test/admin => 404", "mapped.test/ => 404")
 		})
 	}
+}
+
+func TestHostLeavesIngressesOfOtherNamesServed(t *testing.T) {
+	t.Parallel()
+	rule := func(name, class, host, path string) string {
+		return manifestOf("Ingress", name, ingressRule(class, host, path, "web"))
+	}
+	const context = "---\n{apiVersion: getambassador.io/v3alpha1, kind: TLSContext, metadata: {name: c, namespace: app}, " +
+		"spec: {hosts: [bank.test], secret: tls, ca_secret: tls, cert_required: true}}\n"
+	st := newScenario(t, ingressBase+rule("shop", "chancery", "shop.test", "/")+rule("blog", "chancery", "blog.test", "/")+
+		rule("old", "emissary", "old.test", "/")+rule("admin", "emissary", "shop.test", "/admin")+rule("bank", "chancery", "bank.test", "/"))
+	_, r := st.edit(manifestOf("Host", "default/blog", "hostname: blog.test, requestPolicy: {insecure: {action: Reject}}") + context)
+	expectRoutes(t, r, "shop.test/ => web.app:80", "shop.test:1/ => web.app:80", "blog.test/ => 404", "blog.test:1/ => 404",
+		"old.test/ => 404", "shop.test/admin => 404", "bank.test/ => 404")
+	_, r = st.edit(rule("old", "chancery", "old.test", "/"), ingressRef("admin"))
+	expectRoutes(t, r, "old.test/ => web.app:80", "shop.test/admin => web.app:80")
 }

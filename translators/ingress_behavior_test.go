@@ -176,7 +176,7 @@ func TestChallengesAreRoutedWithoutCertificate(t *testing.T) {
 		"Host with selector":     {host("mappingSelector: {matchLabels: {team: a}}"), "503", "301 https://a.test/"},
 		"Host that rejects":      {host("requestPolicy: {insecure: {action: Reject}}"), "503", "404"},
 		"Ingress":                {app, "web.app:80", "web.app:80"},
-		"Ingress and other Host": {app + manifestOf("Host", "b", "hostname: b.test"), "404", "web.app:80"},
+		"Ingress and other Host": {app + manifestOf("Host", "b", "hostname: b.test"), "web.app:80", "web.app:80"},
 	} {
 		for name, input := range solvers {
 			t.Run(site+"/"+name, func(t *testing.T) {

@@ -2,7 +2,6 @@ package translators_test
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -107,7 +106,7 @@ func TestCertificatesOfNginxClasses(t *testing.T) {
 	}{
 		"wildcard in two namespaces": {input: secured("a", "a.shop.test", wildcard) + secured("other/b", "b.shop.test", wildcard), want: "*.shop.test=app/tls"},
 		"wildcard twice in a namespace": {input: secured("a", "a.shop.test", wildcard) + secured("b", "b.shop.test", "hosts: ['*.shop.test'], secretName: copy"),
-			want: "*.shop.test=app/tls", diagnostics: slices.Repeat([]string{"error CH-LINK-002 b spec.tls[0].hosts[0]"}, 2)}, // for each listener
+			want: "*.shop.test=app/tls"},
 		"no hosts": {input: secured("a", "a.shop.test", unlisted) + secured("other/b", "b.shop.test", unlisted),
 			want: "*=app/tls a.shop.test=app/tls b.shop.test=other/tls"},
 		"no hosts, with a default": {input: secured("a", "a.shop.test", unlisted), defaultCertificate: "default/tls", want: "*=default/tls a.shop.test=app/tls"},

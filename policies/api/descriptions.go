@@ -281,7 +281,7 @@ var descriptions = map[string]map[string]string{
 			"A route that adds an x-envoy- request header has no " +
 			"default retries, and its default timeout covers the whole response.",
 		"retry.attempts":      "Number of retries after the first try, from 0 to 1000. The default is 1.",
-		"retry.conditions":    "Conditions of Envoy's retry_on, such as 5xx. The default is connect-failure, refused-stream and reset.",
+		"retry.conditions":    "Conditions of Envoy's retry_on, such as 5xx. They apply to every method. By default, Envoy retries after a failed or reset connection, but repeats no sent POST, PATCH or LOCK.",
 		"retry.codes":         "HTTP status codes to retry in addition to the conditions, from 400 to 599. The default is none.",
 		"retry.perTryTimeout": "Time for each try, as a duration such as 2s. The default is the request timeout.",
 		"retry.maxBodyBytes": "Keeps request bodies of up to this many bytes (at most 16777216) in Envoy's memory, so that " +
@@ -377,7 +377,7 @@ var descriptions = map[string]map[string]string{
 		"backend.standby.name": "Name of the Service. It must share a namespace with the policy, the route and the backend.",
 		"backend.standby.port": "Port number of the Service. It must have the protocol and TLS settings of the backend. " +
 			"With TLS, its certificate needs the backend's name.",
-		"backend.tcpKeepalive":          "Sends TCP keepalive probes, with times rounded down to seconds. By default, none are sent.",
+		"backend.tcpKeepalive":          "Sends TCP keepalive probes, with times rounded down to seconds. By default, none are sent for an HTTP route.",
 		"backend.tcpKeepalive.idleTime": "Idle time before the first probe, as a duration from 1s to 9h. The default is that of the operating system.",
 		"backend.tcpKeepalive.interval": "Time between probes, as a duration from 1s to 9h. The default is that of the operating system.",
 		"backend.tcpKeepalive.probes":   "Number of failed probes that close the connection, from 1 to 127. The default is that of the operating system.",

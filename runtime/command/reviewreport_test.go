@@ -108,6 +108,8 @@ func TestReviewListsTheRoutesOfADeletedClass(t *testing.T) {
 		deletion("GatewayClass", own, httpRoute("a"), "changed: HTTPRoute/default/api (api.test); needs GatewayClass/a, "+needs),
 		deletion("other controller", gatewayClass("a", "other.test"), httpRoute("a"), "needs GatewayClass/a"),
 		deletion("IngressClass", ingressClass("name: a"), ingress("ingressClassName: a, "), "changed: Ingress/default/api (api.test); needs IngressClass/a"),
+		deletion("class in the annotation", ingressClass("name: a"),
+			strings.Replace(ingress(""), "name: api", "name: api, annotations: {kubernetes.io/ingress.class: a}", 1), "needs IngressClass/a"),
 		deletion("assumed class", ingressClass("name: chancery"), ingress("ingressClassName: chancery, "), "needs IngressClass/chancery"),
 		deletion("default class", ingressClass("name: a, annotations: {ingressclass.kubernetes.io/is-default-class: 'true'}"), ingress(""), "needs IngressClass/a"),
 		{name: "unused class", base: fileTexts{file: own}, script: "rm " + file, unwanted: []string{needs}},

@@ -71,7 +71,8 @@ func TestIPv6OnlyCluster(t *testing.T) {
 {apiVersion: getambassador.io/v3alpha1, kind: Listener, metadata: {name: l, namespace: six},
  spec: {port: %[1]d, protocol: HTTP, securityModel: INSECURE, hostBinding: {namespace: {from: SELF}}}}
 ---
-{apiVersion: v1, kind: Service, metadata: {name: web, namespace: six}, spec: {clusterIP: %[2]q, ports: [{name: a, port: 80}, {name: b, port: %[3]d}]}}
+{apiVersion: v1, kind: Service, metadata: {name: web, namespace: six},
+ spec: {clusterIP: %[2]q, sessionAffinity: ClientIP, ports: [{name: a, port: 80}, {name: b, port: %[3]d}]}}
 ---
 {apiVersion: discovery.k8s.io/v1, kind: EndpointSlice, metadata: {name: web, namespace: six, labels: {kubernetes.io/service-name: web}},
  addressType: IPv6, ports: [{name: a, port: %[5]d}], endpoints: [{addresses: [%[4]q]}]}

@@ -127,9 +127,6 @@ func (c *teamCluster) addTeam(t *testing.T) *probedTeam {
 	}
 	team.direct.Apply(fmt.Sprintf(`{apiVersion: gateway.networking.k8s.io/v1, kind: Gateway, metadata: {name: edge, namespace: %s},
   spec: {gatewayClassName: chancery, listeners: [{name: http, port: %d, protocol: HTTP}]}}`, team.name, port))
-	// An Ingress uses the Service's address by default, which nothing serves here.
-	team.direct.Apply(`{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: endpoints, namespace: ` + team.name + `},
-  spec: {targetSelectors: [{kinds: [Ingress]}], backend: {routing: Endpoints}}}`)
 	for _, resource := range []string{"httproutes", "ingresses", "routepolicies"} {
 		team.awaitWritesOf(resource)
 	}
@@ -209,7 +206,7 @@ func (team *probedTeam) sendProbe(subdomain string, probe probeRequest) string {
 		defer response.Body.Close()
 		status = response.StatusCode
 		body, err = io.ReadAll(response.Body)
-		return err == nil && status != http.StatusGatewayTimeout // A busy machine can exceed the 3 s of an Ingress.
+		return err == nil && status != http.StatusGatewayTimeout // A busy machine can exceed the timeout of an Ingress.
 	})
 	switch status {
 	case http.StatusOK:

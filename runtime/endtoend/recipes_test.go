@@ -212,7 +212,7 @@ var recipeChecks = map[string]recipeCheck{
 	"backend-tls-version": {without: "200 200", with: "503 200", observe: func(s *recipeSite) string {
 		return s.statuses("/tls12", "/tls13")
 	}},
-	"tcp-dead-backends": {without: "false false", with: "true true", smaller: []string{"60000", "200"}, observe: func(s *recipeSite) string {
+	"tcp-dead-backends": {without: "false true", with: "true true", smaller: []string{"60000", "200"}, observe: func(s *recipeSite) string {
 		return fmt.Sprint(s.endsStalledUpload(), strings.Contains(s.envoy("/config_dump?resource=dynamic_active_clusters"), `"keepalive_probes": 3`))
 	}},
 	"otlp-logs": {without: "200 false", with: "200 true", observe: func(s *recipeSite) string {

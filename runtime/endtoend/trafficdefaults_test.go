@@ -21,7 +21,7 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
 )
 
-// longResponse outlasts the default timeout of an Ingress, and the idle timeout of its connections.
+// longResponse outlasts the default timeout of a Mapping, and the idle timeout of backend connections.
 const longResponse = 4 * time.Second
 
 // application responds with the size of the request's body. Downloads and event streams first send "0" and pause.
@@ -55,8 +55,6 @@ func (a *application) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch filepath.Base(r.URL.Path) {
 	case "crash":
 		panic(http.ErrAbortHandler)
-	case "silent":
-		<-r.Context().Done()
 	case "events":
 		w.Header().Set("Content-Type", "text/event-stream")
 		beginLongResponse(w)
@@ -108,9 +106,6 @@ func (s guardedSite) transfer(kind, path string, size int) string {
 
 func (s guardedSite) expectTransfer(kind, path string, size int, want string) {
 	got := s.transfer(kind, path, size)
-	if !strings.HasPrefix(got, want) && strings.HasPrefix(got, "504") { // A busy machine can need 3 s to begin a response.
-		got = s.transfer(kind, path, size)
-	}
 	if !strings.HasPrefix(got, want) {
 		s.t.Errorf("%s %s with %d bytes: got %q, want %q", kind, path, size, got, want)
 	}
@@ -150,7 +145,6 @@ func TestApplicationsWorkWithoutSettings(t *testing.T) {
 		tenOfEachKind(func(kind string) {
 			s.expectTransfer(kind, "/web", uploadBytes[kind], fmt.Sprint("200 ", uploadBytes[kind]))
 		})
-		s.expectTransfer("Ingress", "/web/silent", 1, "504")
 		clients.Wait()
 
 		for range 2 {

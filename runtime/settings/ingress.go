@@ -11,7 +11,7 @@ func init() {
 	register(text("adopt-ingress-classes", "", "Comma-separated `list` of other controllers' Ingress classes to serve too, such as nginx. The status of their Ingresses is not written.",
 		func(s *Settings) *string { return &s.AdoptIngressClasses }))
 	register(&Definition{Name: "default-certificate", Want: "a Secret such as ingress/default-tls",
-		Usage: "The Secret, as namespace/name, for the TLS connections of hosts without a certificate. It applies while the platform has no Host resource.",
+		Usage: "The Secret, as namespace/name, for the TLS connections of hosts without a certificate. It applies to the Ingress rules whose names no Host resource covers.",
 		read: func(s *Settings, v string) error {
 			if namespace, name, _ := strings.Cut(v, "/"); v != "" && (namespace == "" || name == "" || strings.Contains(name, "/")) {
 				return errors.New("is not a valid reference to a Secret")

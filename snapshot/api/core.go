@@ -25,6 +25,7 @@ type serviceSpec struct {
 	Selector     any           `json:"selector"`
 
 	TrafficDistribution string `json:"trafficDistribution"`
+	SessionAffinity     string `json:"sessionAffinity"`
 }
 
 type servicePort struct {
@@ -69,6 +70,7 @@ func decodeService(r *reader) any {
 	selector, _ := spec.Selector.(map[string]any)
 	s := &snapshot.Service{Type: spec.Type, ClusterIP: spec.ClusterIP, ExternalName: spec.ExternalName, HasSelector: len(selector) > 0}
 	s.TrafficDistribution = spec.TrafficDistribution
+	s.HasSessionAffinity = spec.SessionAffinity == "ClientIP"
 	if len(spec.IPFamilies) > 0 {
 		s.IPFamilies = spec.IPFamilies
 	}

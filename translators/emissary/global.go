@@ -17,7 +17,7 @@ const fallbackSecret = "fallback-self-signed-cert"
 
 // Ambient returns the global configuration, which belongs to no single object. It has the probe routes, and the bootstrap
 // unless a Module resource sets it. If no Host exists, valid or rejected, it also has a default Host for "*". With a default
-// certificate, a copy of that host for Ingress rules remains while only teams have Hosts.
+// certificate, a copy of that host for Ingress rules remains beside Hosts.
 func (f *FrontEnd) Ambient(v *snapshot.View) *ir.Fragments {
 	set := f.module(v)
 	out := &ir.Fragments{}
@@ -32,11 +32,7 @@ func (f *FrontEnd) Ambient(v *snapshot.View) *ir.Fragments {
 		l.probe(p)
 	}
 	f.unreadableFilterPolicies(v, out)
-	host := &snapshot.Object{
-		Ref:        snapshot.Ref{Group: snapshot.EmissaryGroup, Kind: api.KindHost.Kind, Namespace: f.options.Namespace, Name: "default-host"},
-		APIVersion: api.APIVersion,
-	}
-	l := &translation{f: f, o: host, v: v, set: set, out: out}
+	l := &translation{f: f, o: f.defaultHostObject(), v: v, set: set, out: out}
 	l.emitDefaults()
 	l.reportUnusedDefaultCertificate()
 	staysForIngresses := f.HasDefaultCertificate(v, "*")
@@ -59,25 +55,61 @@ func (f *FrontEnd) Ambient(v *snapshot.View) *ir.Fragments {
 // hasHosts counts an unreadable Host too, which must not enable the default Host for all routes.
 func (l *translation) hasHosts() bool { return l.ownsAny(api.KindHost) || l.v.Refused(api.KindHost) }
 
-// HasDefaultCertificate reports whether the setting default-certificate applies to the Ingress rules for a host name. A Host of the
-// platform replaces it for all names, and a team's Host only for the names that it covers.
+// HasDefaultCertificate reports whether the setting default-certificate applies to the Ingress rules for a host name. A Host
+// replaces it for the names that it covers.
 func (f *FrontEnd) HasDefaultCertificate(v *snapshot.View, name string) bool {
-	if f.options.DefaultCertificate == "" {
-		return false
-	}
-	if snapshot.Shared(v, f, "emissary/platform-host", f.hasPlatformHost, func(has bool) bool { return has }) {
-		return false
-	}
-	return !slices.ContainsFunc(withServerName(v, api.KindHost, name), func(o *snapshot.Object) bool { return f.Owns(o) && hostCovers(o, name) })
+	return f.options.DefaultCertificate != "" && !f.mayHaveHost(v, name)
 }
 
-func (f *FrontEnd) hasPlatformHost(v *snapshot.View) bool {
-	for o := range v.List(api.KindHost) {
-		if f.platform(o.Namespace) && f.Owns(o) {
-			return true
-		}
+// mayHaveHost reports whether a Host covers the name. An unreadable Host of the platform can be meant for any name.
+func (f *FrontEnd) mayHaveHost(v *snapshot.View, name string) bool {
+	if snapshot.Shared(v, f, "emissary/unreadable-host", f.hasUnreadablePlatformHost, func(has bool) bool { return has }) {
+		return true
 	}
+	return slices.ContainsFunc(withServerName(v, api.KindHost, name), func(o *snapshot.Object) bool { return f.Owns(o) && hostCovers(o, name) })
+}
+
+func (f *FrontEnd) hasUnreadablePlatformHost(v *snapshot.View) bool {
 	return slices.ContainsFunc(v.Refusals(api.KindHost), func(d snapshot.Diagnostic) bool { return f.platform(cmp.Or(d.ParentNamespace, d.Object.Namespace)) })
+}
+
+// NeedsHost reports whether the default host stops serving the Ingress rules for a name once any Host exists. standard is false
+// for an Ingress with Emissary's behavior.
+func (f *FrontEnd) NeedsHost(v *snapshot.View, name string, standard bool) bool {
+	if f.options.DefaultCertificate != "" { // unusedClientCheck closes the names of a TLSContext.
+		return f.mayHaveHost(v, name)
+	}
+	return !standard || f.mayHaveHost(v, name) || f.awaitsClientCheck(v, name)
+}
+
+// awaitsClientCheck reports whether a TLSContext requires client certificates for the name, which the default host cannot verify.
+func (f *FrontEnd) awaitsClientCheck(v *snapshot.View, name string) bool {
+	return slices.ContainsFunc(withServerName(v, api.KindTLSContext, name), func(o *snapshot.Object) bool {
+		spec, ok := o.Spec.(*api.TLSContextSpec)
+		return ok && f.Owns(o) && spec.CertRequired != nil && *spec.CertRequired
+	})
+}
+
+// HostForIngresses returns the default host for the Ingress rules whose names no Host covers, with its Secrets. It returns nil
+// if Ambient has that host, or if the host is unusable.
+func (f *FrontEnd) HostForIngresses(v *snapshot.View) *ir.Fragments {
+	if f.options.DefaultCertificate != "" || f.mayHaveHost(v, "*") {
+		return nil
+	}
+	l := &translation{f: f, o: f.defaultHostObject(), v: v, set: f.module(v), out: &ir.Fragments{}}
+	h := l.defaultHost()
+	if h.Closed != "" {
+		return nil
+	}
+	h.IngressRulesOnly = true
+	return &ir.Fragments{Hosts: []*ir.HostFragment{h}, Secrets: l.out.Secrets}
+}
+
+func (f *FrontEnd) defaultHostObject() *snapshot.Object {
+	return &snapshot.Object{
+		Ref:        snapshot.Ref{Group: snapshot.EmissaryGroup, Kind: api.KindHost.Kind, Namespace: f.options.Namespace, Name: "default-host"},
+		APIVersion: api.APIVersion,
+	}
 }
 
 func hostCovers(o *snapshot.Object, name string) bool {
@@ -94,8 +126,7 @@ func (l *translation) reportUnusedDefaultCertificate() {
 		return
 	}
 	for o := range l.v.List(api.KindHost) {
-		replacesIt := l.f.platform(o.Namespace) || hostCovers(o, "*")
-		if replacesIt && l.f.Owns(o) {
+		if hostCovers(o, "*") && l.f.Owns(o) {
 			l.out.Diagnostics = append(l.out.Diagnostics, o.About(snapshot.Warning, codeHostNoEffect, "",
 				"the setting default-certificate has no effect, because this Host exists", `remove the setting, and create a Host for "*" with that Secret`))
 			return

@@ -20,7 +20,7 @@ func TestHostsReplaceTheDefaultCertificate(t *testing.T) {
 		applies        bool
 		diagnostics    string
 	}{
-		{"platform's Host", "gw/h", "hostname: b.test", false, unused},
+		{"platform's Host", "gw/h", "hostname: b.test", true, ""},
 		{"platform's Host of another installation", "gw/h", otherID, true, ""},
 		{"team's Host for the name", "h", "hostname: a.test", false, ""},
 		{"team's Host for all names", "h", "", false, unused},

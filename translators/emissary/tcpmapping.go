@@ -51,6 +51,7 @@ func (l *translation) tcpMapping(spec *api.TCPMappingSpec) {
 	if c.DNSFamily == "" {
 		l.warnIfSet(codeMappingNoEffect, "spec", spec, "enable_ipv4 enable_ipv6", withoutDNS)
 	}
+	c.UseStreamDefaults()
 	c.Name = clustername.OfStream(c, l.o.Ref, spec.ClusterTag)
 	f.Cluster = c.Name
 	l.out.TCPRoutes = append(l.out.TCPRoutes, f)

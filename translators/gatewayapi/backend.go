@@ -209,6 +209,7 @@ func portsOf(s *snapshot.Service) string {
 func (t *translation) cluster(b emissary.Backend, proto protocol) string {
 	c, request := t.frontEnd.emissary.Backend(t.object, b, t.view)
 	if proto == protocolTCP || proto == protocolTLS {
+		c.UseStreamDefaults()
 		c.Name = clustername.OfStream(c, t.object.Ref, "")
 	}
 	if !t.hasCluster(c.Name) {

@@ -133,6 +133,7 @@ func (t *translation) externalCluster(source snapshot.Ref, targets []emissary.Ba
 	slices.SortFunc(c.Origins, ir.Origin.Compare)
 	c.Name = clustername.Of(c)
 	if proto == protocolTCP || proto == protocolTLS {
+		c.UseStreamDefaults()
 		c.Name = clustername.OfStream(c, t.object.Ref, c.StatName)
 	}
 	if !t.hasCluster(c.Name) {

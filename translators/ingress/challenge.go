@@ -10,9 +10,6 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// solverLabel marks the Ingresses that cert-manager creates.
-const solverLabel = "acme.cert-manager.io/http01-solver"
-
 // isSolver reports whether cert-manager added the path for an HTTP-01 challenge.
 func isSolver(p *networking.HTTPIngressPath) bool {
 	return p.Backend.Service != nil && acme.IsSolver(p.Path, p.Backend.Service.Name)

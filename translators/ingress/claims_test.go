@@ -26,7 +26,7 @@ func TestOutlineReportsWhetherAHostHasTLS(t *testing.T) {
 		{"wildcard of another Ingress", shop, listing("'*.test'"), "a.test", true},
 		{"entry of another controller", shop, inClass("other", listing("a.test")), "a.test", false},
 		{"unlisted with a valid certificate", ingressDoc("shop", "", unlisted+root), "", "a.test", true},
-		{"unlisted next to a Host", ingressDoc("shop", "", unlisted+root), objecttest.Manifest("Host", "h", "hostname: h.test"), "a.test", false},
+		{"unlisted with its own Host", ingressDoc("shop", "", unlisted+root), objecttest.Manifest("Host", "h", "hostname: a.test"), "a.test", false},
 		{"unlisted in Chancery's class", inClass("chancery", ingressDoc("shop", "", unlisted+root)), "", "a.test", false},
 		{"entry without hosts for named rules", ingressDoc("shop", "", noHosts+", "+root), "", "*", false},
 		{"the same in Chancery's class", inClass("chancery", ingressDoc("shop", "", noHosts+", "+root)), "", "*", true},

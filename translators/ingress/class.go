@@ -42,11 +42,7 @@ func controllerOf(o *snapshot.Object, id string, v *snapshot.View) string {
 	if strings.EqualFold(annotated, annotatedClass) {
 		return emissaryController
 	}
-	name := className(o)
-	if name == "" && o.Labels[solverLabel] == "true" {
-		name = annotated // an Issuer's http01.ingress.class sets only the annotation
-	}
-	if name != "" {
+	if name := ClassOf(o); name != "" {
 		return classController(v.Get(KindClass, "", name), id)
 	}
 	if has {

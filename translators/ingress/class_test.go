@@ -119,20 +119,19 @@ func TestClasslessIngressIsAdoptedOnlyByAnOlderSoleClass(t *testing.T) {
 	}
 }
 
-func TestOnlyASolverSelectsChancerysClassByAnnotation(t *testing.T) {
+func TestAnnotationSelectsTheClassWithoutIngressClassName(t *testing.T) {
 	t.Parallel()
-	const solver = "labels: {acme.cert-manager.io/http01-solver: 'true'}"
 	for _, c := range []struct {
-		name, metadata, spec string
-		want                 bool
+		name, annotation, spec string
+		want                   bool
 	}{
-		{"solver", solver, "", true},
-		{"solver of another class", solver, "ingressClassName: other", false},
-		{"other Ingress", "labels: {}", "", false},
+		{"Chancery's class", "chancery", "", true},
+		{"ingressClassName takes precedence", "chancery", "ingressClassName: other", false},
+		{"another class", "gce", "", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			doc := withMetadata(objecttest.Manifest("Ingress", "shop", c.spec), c.metadata+", annotations: {kubernetes.io/ingress.class: chancery}")
+			doc := withMetadata(objecttest.Manifest("Ingress", "shop", c.spec), "annotations: {kubernetes.io/ingress.class: "+c.annotation+"}")
 			w := newFixture(t, emissary.Options{}, doc)
 			wantValue(t, "served", w.Serves(w.shop(), w.view()), c.want)
 		})

@@ -12,9 +12,15 @@ var codeOtherID = snapshot.Notice.Code("CH-INGRESS-040", "IngressClass of anothe
 	"The IngressClass names a controller of Chancery or Emissary, but has another ambassador_id. Its Ingresses are not served.",
 	"If the class is meant for this installation, set the annotation "+idAnnotation+" on the class and on its Ingresses.")
 
-// Ambient returns the default listeners, the diagnostics about adopted classes, and a note for each IngressClass that only its ambassador_id excludes.
+// Ambient returns the default listeners and host, the diagnostics about adopted classes, and a note for each IngressClass
+// that only its ambassador_id excludes.
 func (f *FrontEnd) Ambient(v *snapshot.View) *ir.Fragments {
+	host := f.hostBesideHosts(v) // first, because the listeners show tenants' objects to the view
 	out := f.configuredListeners(v)
+	if host != nil {
+		out = cmp.Or(out, &ir.Fragments{})
+		out.Join(host)
+	}
 	if notes := append(f.migrationNotes(v), f.sharedAddressWarning()...); notes != nil {
 		out = cmp.Or(out, &ir.Fragments{})
 		out.Diagnostics = append(out.Diagnostics, notes...)

@@ -2,6 +2,7 @@ package ingress
 
 import (
 	"cmp"
+	"crypto/x509"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/translators/internal/tlssecret"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -56,8 +58,9 @@ func (l *translation) reportMissingSecretName(at string) {
 func (l *translation) secure(host, secret, name, at, where string) {
 	replacesDefault := host == "*" && !l.f.hasHosts(l.v)
 	part, closed := l.translateHost(host, secret, name, where, replacesDefault)
-	claim := certificateClaim{host, cmp.Or(keyType(part.Secrets), secret)}
-	if slices.Contains(l.certificates, claim) {
+	claim := certificateClaim{host, cmp.Or(keyType(part.Secrets), secret), tlssecret.Covers(l.validNames(part.Secrets), host)}
+	validClaim := certificateClaim{host, claim.key, true}
+	if slices.Contains(l.certificates, claim) || slices.Contains(l.certificates, validClaim) {
 		l.warn(codeTwice, where, fmt.Sprintf("%q already has a certificate", host), "remove one of the two")
 		return
 	}
@@ -111,6 +114,7 @@ func (l *translation) translateHost(host, secret, name, at string, allRoutes boo
 	part = l.f.emissary.LowerHost(l.o, name, spec, l.v)
 	for _, h := range part.Hosts {
 		h.Shared, h.At, h.KeyType = true, at, keyType(part.Secrets)
+		h.ValidNames = l.validNames(part.Secrets)
 		if l.standard && h.TLS != nil && h.TLS.Params.ALPN == nil {
 			h.TLS.Params.ALPN = []string{"h2", "http/1.1"}
 		}
@@ -128,21 +132,34 @@ func (l *translation) secureUnlisted(entries []networking.IngressTLS) {
 		if lists(entries, h.name) {
 			continue
 		}
-		i := slices.IndexFunc(entries, func(e networking.IngressTLS) bool { return certifies(l.v, l.o.Namespace, e.SecretName, h.name) })
-		if i < 0 || l.f.needsHost(l.v, h.name) {
+		names := func(e networking.IngressTLS) bool { return certifies(l.v, l.o.Namespace, e.SecretName, h.name) }
+		if !slices.ContainsFunc(entries, names) || l.f.needsHost(l.v, h.name) {
 			if !l.f.emissary.HasDefaultCertificate(l.v, h.name) {
 				l.warn(codeNginx, h.field, fmt.Sprintf("tls does not list %q, so this Ingress neither has a certificate for it nor redirects it; ingress-nginx does both", h.name),
 					"list the host in tls")
 			}
 			continue
 		}
-		// The entry itself reports an unusable Secret.
-		if part, closed := l.translateHost(h.name, entries[i].SecretName, fmt.Sprintf("%s-%d-0", l.o.Name, i), h.field, true); !closed {
-			part.Hosts[0].Implied, part.Diagnostics = true, nil
-			part.Hosts[0].IngressRulesOnly = l.f.hasHosts(l.v)
-			l.out.Join(part)
+		for i, e := range entries {
+			if names(e) && l.imply(h, e.SecretName, i) {
+				break
+			}
 		}
 	}
+}
+
+// imply adds a claim to an unlisted host with the Secret of an entry of tls, and reports whether its certificate is valid.
+func (l *translation) imply(h ruleHost, secret string, entry int) (isValid bool) {
+	part, closed := l.translateHost(h.name, secret, fmt.Sprintf("%s-%d-0", l.o.Name, entry), h.field, true)
+	if closed { // The entry itself reports an unusable Secret.
+		return false
+	}
+	claim := part.Hosts[0]
+	claim.Implied = true
+	claim.IngressRulesOnly = l.f.hasHosts(l.v)
+	part.Diagnostics = nil
+	l.out.Join(part)
+	return claim.ValidNames != nil
 }
 
 // lists reports whether an entry has the host or its wildcard.
@@ -169,20 +186,56 @@ func certifies(v *snapshot.View, namespace, name, host string) bool {
 
 // needsHost reports whether Host resources have replaced the default host for a name.
 func (f *FrontEnd) needsHost(v *snapshot.View, name string) bool {
-	return f.hasHosts(v) && !f.emissary.HasDefaultCertificate(v, name)
+	return f.hasHosts(v) && f.emissary.NeedsHost(v, name, true)
+}
+
+// hostBesideHosts returns the host that keeps Ingresses served beside Host resources, or nil. An installation whose Ingresses all
+// have Emissary's behavior gets none, so that its listeners accept only the names of its Hosts.
+func (f *FrontEnd) hostBesideHosts(v *snapshot.View) *ir.Fragments {
+	if f.options.EmissaryIngress || !snapshot.Shared(v, f, "ingress/beside-hosts", f.hasIngressBesideHosts, func(has bool) bool { return has }) {
+		return nil
+	}
+	return f.emissary.HostForIngresses(v)
+}
+
+func (f *FrontEnd) hasIngressBesideHosts(v *snapshot.View) bool {
+	if !f.hasHosts(v) {
+		return false
+	}
+	for o := range v.List(Kind) {
+		if f.controller(o, v) == chanceryController && len(routedHosts(o)) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // certificateClaim is a host with the key type of a certificate, or with the name of an unusable Secret.
-type certificateClaim struct{ host, key string }
+type certificateClaim struct {
+	host, key string
+	isValid   bool
+}
 
 // keyType returns the public key algorithm of the server certificate among the secrets, or "" if there is none.
 func keyType(secrets []*ir.Secret) string {
-	for _, s := range secrets {
-		if leaf := ir.FirstCertificate(s.Certificate); leaf != nil {
-			return leaf.PublicKeyAlgorithm.String()
-		}
+	if leaf := serverCertificate(secrets); leaf != nil {
+		return leaf.PublicKeyAlgorithm.String()
 	}
 	return ""
+}
+
+// validNames depends on the clock. The translation that reads a Secret has recorded when its validity changes.
+func (l *translation) validNames(secrets []*ir.Secret) []string {
+	return tlssecret.ValidNames(serverCertificate(secrets), l.f.options.Now())
+}
+
+func serverCertificate(secrets []*ir.Secret) *x509.Certificate {
+	for _, s := range secrets {
+		if leaf := ir.FirstCertificate(s.Certificate); leaf != nil {
+			return leaf
+		}
+	}
+	return nil
 }
 
 // hasHosts reports whether any Host exists, even a rejected one.

@@ -1,26 +1,58 @@
 package ingress
 
 import (
+	"bytes"
 	"slices"
 
+	"github.com/chancery-gateway/chancery/snapshot"
 	decoder "github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators/internal/serviceport"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// httpRouteDefaults reports whether ingressDefaults: HTTPRoute applies, and returns its resolver. The ingress-nginx Wasm module
-// has its own defaults, and its service-upstream needs the cluster IP.
-func (l *translation) httpRouteDefaults() (resolver string, apply bool) {
-	if l.nginx || l.hasNginxModule {
-		return "", false
+// defaultTimeoutMillis is how long an Ingress waits for a response to begin.
+const defaultTimeoutMillis = 30_000
+
+// leavesDefaultsToNginx reports whether the ingress-nginx Wasm module may handle the Ingress. That module has its own defaults,
+// and its service-upstream needs the cluster IP.
+func (l *translation) leavesDefaultsToNginx() bool { return l.nginx || l.hasNginxModule }
+
+// likeHTTPRoute reports whether ingressDefaults: HTTPRoute applies.
+func (l *translation) likeHTTPRoute() bool {
+	_, isSet := l.f.emissary.IngressDefaults(l.v)
+	return isSet && !l.leavesDefaultsToNginx()
+}
+
+// endpointResolver returns the resolver for a Service that has endpoints, or "" for that of a Mapping.
+func (l *translation) endpointResolver(service *snapshot.Object) string {
+	resolver, likeHTTPRoute := l.f.emissary.IngressDefaults(l.v)
+	if l.leavesDefaultsToNginx() {
+		return ""
 	}
-	return l.f.emissary.IngressDefaults(l.v)
+	if likeHTTPRoute || prefersEndpoints(service) {
+		return resolver
+	}
+	return ""
+}
+
+// prefersEndpoints reports whether Envoy should bypass the cluster IP of a Service. Only kube-proxy implements sessionAffinity.
+// A headless Service has its own way to the endpoints, which also allows an EndpointSlice without ports.
+func prefersEndpoints(service *snapshot.Object) bool {
+	spec, ok := service.Spec.(*snapshot.Service)
+	return ok && isInCluster(service) && !spec.HasSessionAffinity && spec.ClusterIP != "None"
+}
+
+// isInCluster reports whether an API server supplies the EndpointSlices of a Service, which files can lack. With --cluster, a
+// manifest gets the UID of the object that it replaces. A dump has its UID in its text.
+func isInCluster(service *snapshot.Object) bool {
+	isDump := service.Source.Position.File != "" && bytes.Contains(service.Source.Text, []byte(service.UID))
+	return service.UID != "" && !isDump
 }
 
 // useTrafficDefaults replaces Emissary's defaults for a path with Chancery's.
 func (l *translation) useTrafficDefaults(part *ir.Fragments) {
 	hasGlobalTimeout := l.f.emissary.RequestTimeout(l.v) != nil
-	_, likeHTTPRoute := l.httpRouteDefaults()
+	likeHTTPRoute := l.likeHTTPRoute()
 	byClusterIP := slices.ContainsFunc(part.Clusters, l.usesClusterIP)
 	for _, fragment := range part.Routes {
 		r := fragment.Route
@@ -34,7 +66,8 @@ func (l *translation) useTrafficDefaults(part *ir.Fragments) {
 			r.Forward.TimeoutMillis, r.Defaults.NoTimeout = 0, true
 			r.Sources = r.Sources.With(l.ingressDefaultsSource("timeouts.request"))
 		default:
-			r.Defaults.TimeoutMillis = int32(r.Forward.TimeoutMillis)
+			r.Forward.TimeoutMillis = defaultTimeoutMillis
+			r.Defaults.TimeoutMillis = defaultTimeoutMillis
 		}
 	}
 	for _, c := range part.Clusters {

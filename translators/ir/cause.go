@@ -16,6 +16,7 @@ const (
 	ReasonAmbiguous     Reason = "ambiguous_request"
 	ReasonClearText     Reason = "clear_text_rejected"
 	ReasonMisdirected   Reason = "misdirected_request"
+	ReasonNoHost        Reason = "no_matching_host"
 	ReasonClientCA      Reason = "client_certificate_required"
 )
 

@@ -129,18 +129,25 @@ func TestDefaultTimeoutMovesToTheTryUnlessThatCouldResend(t *testing.T) {
 	t.Parallel()
 	defaults := TrafficDefaults{Retry: true, TimeoutMillis: 3000}
 	for name, c := range map[string]struct {
-		route   Route
-		timeout int64
+		route        Route
+		timeout, try int64
 	}{
-		"default retry":   {Route{Forward: &Forward{}}, 0},
-		"no retries":      {Route{Forward: &Forward{Retry: &RetryPolicy{NumRetries: new(uint32(0))}}}, 0},
-		"two retries":     {Route{Forward: &Forward{Retry: &RetryPolicy{NumRetries: new(uint32(2))}}}, 3000},
-		"unlimited tries": {Route{Forward: &Forward{Retry: &RetryPolicy{PerTryTimeoutMillis: new(int64(0))}}}, 3000},
-		"router header":   {Route{Forward: &Forward{}, RequestHeaders: HeaderChanges{Add: []HeaderValue{{Name: "X-Envoy-Retry-On"}}}}, 3000},
+		"default retry":   {Route{Forward: &Forward{}}, 0, 3000},
+		"no retries":      {Route{Forward: &Forward{Retry: &RetryPolicy{On: "reset", NumRetries: new(uint32(0))}}}, 0, 3000},
+		"idempotent":      {Route{Forward: &Forward{Retry: &RetryPolicy{On: "reset-before-request", Idempotent: true}}}, 0, 3000},
+		"5xx":             {Route{Forward: &Forward{Retry: &RetryPolicy{On: "connect-failure,5xx"}}}, 0, 0},
+		"gateway-error":   {Route{Forward: &Forward{Retry: &RetryPolicy{On: "gateway-error"}}}, 0, 0},
+		"unlimited tries": {Route{Forward: &Forward{Retry: &RetryPolicy{On: "reset", PerTryTimeoutMillis: new(int64(0))}}}, 0, 0},
+		"router header":   {Route{Forward: &Forward{}, RequestHeaders: HeaderChanges{Add: []HeaderValue{{Name: "X-Envoy-Retry-On"}}}}, 3000, 0},
 	} {
 		c.route.Defaults = defaults
 		c.route.Forward.TimeoutMillis = 3000
-		testenv.Equal(t, name, c.route.EffectiveForward().TimeoutMillis, c.timeout)
+		f := c.route.EffectiveForward()
+		var try int64
+		if f.Retry != nil && f.Retry.PerTryTimeoutMillis != nil {
+			try = *f.Retry.PerTryTimeoutMillis
+		}
+		testenv.Equal(t, name, [2]int64{f.TimeoutMillis, try}, [2]int64{c.timeout, c.try})
 	}
 	testenv.Equal(t, "no backend", (&Route{Defaults: defaults}).EffectiveForward(), nil)
 	mirrored := &Route{Defaults: defaults, Forward: &Forward{Mirrors: []Mirror{{}}, Retry: &RetryPolicy{MaxBodyBytes: 5}}}

@@ -19,7 +19,7 @@ type TrafficDefaults struct {
 	// NoTimeout is set for an Ingress that has no request timeout by default, like an HTTPRoute.
 	NoTimeout bool
 	// TimeoutMillis is a request timeout that no object has set, or 0. While the route has this value, it limits only the wait for
-	// the response headers.
+	// the response headers. It does not apply if the retries would then repeat a slow POST.
 	TimeoutMillis int32
 }
 
@@ -48,7 +48,6 @@ func (r *Route) EffectiveForward() *Forward {
 	if hasDefaultRetry {
 		f.Retry = r.Defaults.retryPolicy()
 	}
-	neverResends := hasDefaultRetry || isZero(f.Retry.NumRetries)
 	if hasDefaultRetry && len(f.Mirrors) > 0 { // Envoy would apply the size limit to the mirrors too.
 		f.Retry = new(*f.Retry)
 		f.Retry.MaxBodyBytes = 0
@@ -57,15 +56,21 @@ func (r *Route) EffectiveForward() *Forward {
 		return &f
 	}
 	// Unlike the request timeout, the timeout of a try ends with the response headers.
-	switch perTry := f.Retry.PerTryTimeoutMillis; {
-	case perTry != nil && *perTry > 0:
-		f.TimeoutMillis = 0
-	case neverResends: // A condition such as "reset" would repeat a POST whose try times out.
+	limitsTries := f.Retry.PerTryTimeoutMillis != nil && *f.Retry.PerTryTimeoutMillis > 0
+	if !limitsTries && !f.Retry.repeatsSlowPost() {
 		f.Retry = new(*f.Retry)
 		f.Retry.PerTryTimeoutMillis = new(f.TimeoutMillis)
-		f.TimeoutMillis = 0
 	}
+	f.TimeoutMillis = 0
 	return &f
+}
+
+// repeatsSlowPost reports whether Envoy would send a POST again after the timeout of a try, which it treats as a reset.
+func (p *RetryPolicy) repeatsSlowPost() bool {
+	coversResets := func(condition string) bool {
+		return condition == "reset" || condition == "5xx" || condition == "gateway-error"
+	}
+	return !isZero(p.NumRetries) && slices.ContainsFunc(strings.Split(p.On, ","), coversResets)
 }
 
 // BufferedBytes returns the route's lowest body limit if one of its limits buffers, and otherwise 0.
@@ -124,6 +129,12 @@ func (c *Cluster) RaiseRetryLimit() {
 	limits := c.editableLimits()
 	limits.MaxRetries = cmp.Or(limits.MaxRetries, new(defaultMaxRetries))
 }
+
+// streamKeepalive ends an idle connection to a vanished pod after a minute.
+var streamKeepalive = &Keepalive{Time: new(uint32(30)), Interval: new(uint32(10)), Probes: new(uint32(3))}
+
+// UseStreamDefaults gives the cluster of a TCP or TLS route keepalive probes. Written settings stay.
+func (c *Cluster) UseStreamDefaults() { c.Keepalive = cmp.Or(c.Keepalive, streamKeepalive) }
 
 // editableLimits copies the circuit breakers, which clusters share, and returns the one for the default priority.
 func (c *Cluster) editableLimits() *CircuitBreaker {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/internal/tlssecret"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -27,6 +28,9 @@ func pairCertificates(hosts []*ir.HostFragment, listeners []*ir.ListenerFragment
 		claims[key] = append(claims[key], i)
 	}
 	for _, positions := range claims {
+		if valid := filter(positions, func(i int) bool { return hasValidCertificate(hosts[i]) }); len(valid) > 0 {
+			positions = valid
+		}
 		first := map[string]*ir.HostFragment{} // the oldest claim by key type
 		for _, i := range positions {
 			if h := hosts[i]; first[h.KeyType] == nil || older(h.Origin, first[h.KeyType].Origin) {
@@ -52,16 +56,78 @@ func pairCertificates(hosts []*ir.HostFragment, listeners []*ir.ListenerFragment
 	}
 }
 
-// sharesWildcard reports whether Ingresses of two namespaces claim one wildcard, and differ only in their certificates. An
-// Ingress can name only a Secret of its own namespace, so each namespace has a copy.
-func sharesWildcard(a, b *ir.HostFragment) bool {
-	if !strings.HasPrefix(a.SNI, "*.") || a.TLS == nil || b.TLS == nil || b.Origin == nil || a.Origin.Namespace == b.Origin.Namespace {
-		return false
+// hasValidCertificate reports whether the host is the claim of an Ingress whose certificate is valid now, and names the host.
+func hasValidCertificate(h *ir.HostFragment) bool {
+	return h.Shared && h.TLS != nil && tlssecret.Covers(h.ValidNames, h.SNI)
+}
+
+// validCertificates replaces the invalid certificate of an Ingress's claim with a valid one that an Ingress lists for the same host,
+// or else for its wildcard.
+type validCertificates struct {
+	// claims have a valid certificate. They are grouped by domain.
+	claims map[string][]*ir.HostFragment
+	// copies is keyed by a claim and its supplier. The listeners for TCP and HTTP/3 compare their hosts by pointer.
+	copies map[[2]*ir.HostFragment]*ir.HostFragment
+}
+
+// newValidCertificates indexes the active hosts, and after them the implied claims that have yielded to another one.
+func (l *Linker) newValidCertificates(active []*ir.HostFragment) *validCertificates {
+	v := &validCertificates{claims: map[string][]*ir.HostFragment{}, copies: map[[2]*ir.HostFragment]*ir.HostFragment{}}
+	implied := filter(sortedFragments(l, func(f *ir.Fragments) []*ir.HostFragment { return f.Hosts }), func(h *ir.HostFragment) bool { return h.Implied })
+	for _, h := range slices.Concat(active, implied) {
+		if hasValidCertificate(h) && !l.lacksGrantFor(h, h.SNI) {
+			v.claims[h.Domain] = append(v.claims[h.Domain], h)
+		}
 	}
-	like := *a
-	like.TLS = new(*a.TLS)
-	like.TLS.Certificates, like.KeyType = b.TLS.Certificates, b.KeyType
-	return sameClaim(&like, b)
+	return v
+}
+
+// supplier returns the claim whose certificate the listener presents for the winner of a name. A Host keeps its Secret.
+func (v *validCertificates) supplier(winner *ir.HostFragment, lf *ir.ListenerFragment) *ir.HostFragment {
+	if !winner.Shared || winner.TLS == nil || hasValidCertificate(winner) {
+		return winner
+	}
+	_, parent, _ := strings.Cut(winner.Domain, ".")
+	for _, listed := range []string{winner.Domain, "*." + parent} {
+		selected := filter(v.claims[listed], func(h *ir.HostFragment) bool { return bindingSelects(lf.Hosts, h) })
+		if len(selected) > 0 {
+			return selected[oldest(selected, func(h *ir.HostFragment) *snapshot.Object { return h.Origin })]
+		}
+	}
+	return winner
+}
+
+// apply returns the listener's hosts with the certificates of their suppliers. They keep all other settings.
+func (v *validCertificates) apply(hosts []*ir.HostFragment, lf *ir.ListenerFragment) []*ir.HostFragment {
+	return ir.Replace(hosts, func(h *ir.HostFragment) *ir.HostFragment {
+		supplier := v.supplier(h, lf)
+		if supplier == h {
+			return h
+		}
+		key := [2]*ir.HostFragment{h, supplier}
+		if v.copies[key] == nil {
+			v.copies[key] = withCertificatesOf(h, supplier)
+		}
+		return v.copies[key]
+	})
+}
+
+func withCertificatesOf(h, supplier *ir.HostFragment) *ir.HostFragment {
+	out := *h
+	out.TLS = new(*h.TLS)
+	out.TLS.Certificates = supplier.TLS.Certificates
+	out.KeyType = supplier.KeyType
+	out.ValidNames = supplier.ValidNames
+	return &out
+}
+
+// sharesHost reports whether the claims of two Ingresses to one name differ at most in their certificates. An Ingress can name only
+// a Secret of its own namespace, so each namespace has its own.
+func sharesHost(a, b *ir.HostFragment) bool {
+	if a.TLS != nil && b.TLS != nil {
+		a = withCertificatesOf(a, b)
+	}
+	return sameClaim(a, b)
 }
 
 // resolveImplied removes each implied claim whose name another host already serves. Only a wider default host gives up a name, and

@@ -46,13 +46,13 @@ func TestSecondClaimToAHostIsReportedUnlessItIsEqual(t *testing.T) {
 	runScenarios(t, map[string]scenario{
 		"the same certificate":            {first.and(host("a/second", "*.test", ofIngress, secured("a"))), ""},
 		"a wildcard of another namespace": {first.and(host("b/second", "*.test", ofIngress, secured("b"))), "info CH-LINK-002 Ingress/b/second"},
-		"a wildcard of one namespace":     {first.and(host("a/second", "*.test", ofIngress, secured("b"))), "error CH-LINK-002 Ingress/a/second"},
+		"a wildcard of one namespace":     {first.and(host("a/second", "*.test", ofIngress, secured("b"))), "info CH-LINK-002 Ingress/a/second"},
 		"the second has no TLS":           {first.and(host("b/second", "*.test", ofIngress)), "error CH-LINK-002 Ingress/b/second"},
 		"the second has no object":        {first.and(host("b/second", "*.test", ofIngress, secured("b"), withoutOrigin)), ""},
 		"the first has no TLS": {input{httpListener(), host("a/first", "*.test", ofIngress), host("b/second", "*.test", ofIngress, secured("b"))},
 			"error CH-LINK-002 Ingress/b/second"},
 		"an exact name": {input{httpListener(), host("a/first", "a.test", ofIngress, secured("a")), host("b/second", "a.test", ofIngress, secured("b"))},
-			"error CH-LINK-002 Ingress/b/second"},
+			"info CH-LINK-002 Ingress/b/second"},
 	}, reports)
 }
 
@@ -157,4 +157,24 @@ func TestIngressCertificateCannotBypassAWildcardsClientCheck(t *testing.T) {
 		hosts := New().resolveHosts(&topology{}, c.listener, c.hosts, map[*hostF]bool{})
 		testenv.Equal(t, "result", slices.Contains(hosts, c.hosts[0]), c.served)
 	})
+}
+
+func TestValidCertificateChangesNoOtherSettingOfTheOldestClaim(t *testing.T) {
+	t.Parallel()
+	expired := host("a/first", "a.test", ofIngress, secured("expired"), func(h *hostF) {
+		h.KeyType = "RSA"
+		h.Demanding = true
+		h.TLS.Validation = "ca"
+	})
+	valid := host("a/second", "a.test", ofIngress, secured("valid"), func(h *hostF) {
+		h.KeyType = "ECDSA"
+		h.ValidNames = []string{"*.test"}
+	})
+	hosts, lf := []*hostF{expired, valid}, httpsListener()
+	pairCertificates(hosts, []*listenerF{lf})
+	got := new(Linker).newValidCertificates(hosts).apply(hosts[:1], lf)[0]
+	testenv.Equal(t, "certificates", got.TLS.Certificates, []string{"valid"})
+	if got.Origin != expired.Origin || !got.Demanding || got.TLS.Validation != "ca" {
+		t.Errorf("the claim has lost its client check: %+v", got)
+	}
 }

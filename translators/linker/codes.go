@@ -13,7 +13,8 @@ var (
 		"No Host has an overlapping hostname, or no mappingSelector matches the route's labels.",
 		"Create a matching Host, or change the route's hostname or labels.")
 	codeHostTaken = snapshot.Conflict.Code("CH-LINK-002", "Hostname already claimed",
-		"Another Host has the same hostname on the same listener; the oldest claim takes precedence.",
+		"Another Host has the same hostname on the same listener; the oldest claim takes precedence. For Ingresses that differ only in "+
+			"their Secrets, this is a note: all their rules are served, with the certificate of the oldest Ingress that has a valid one.",
 		"Remove one of the Hosts, or give them different hostnames or listeners.")
 	codeAddressTaken = snapshot.Conflict.Code("CH-LINK-003", "Listener address already claimed",
 		"Another Listener has the same address, port and transport; the oldest claim takes precedence. Or a Gateway's listener contradicts the client settings of its port.",

@@ -9,7 +9,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// This file links the hosts with IngressRulesOnly, which keep Ingresses served while only teams have Hosts.
+// This file links the hosts with IngressRulesOnly, which keep Ingresses served beside Hosts for other names.
 //
 // They omit the routes for a Host's names, instead of relying on the precedence of virtual hosts. Otherwise a request could avoid
 // the Host's guards by naming a port, or on a listener that does not select the Host.
@@ -50,7 +50,7 @@ func selectsIngressRule(h *ir.HostFragment, f *ir.RouteFragment) bool {
 	if f.HostSource != ir.HostFromRule && f.HostSource != ir.HostFromAnnotation {
 		return false
 	}
-	return servesName(h, f.Hosts.Value)
+	return !f.NeedsHost && servesName(h, f.Hosts.Value)
 }
 
 func servesName(h *ir.HostFragment, name string) bool {
@@ -62,12 +62,13 @@ func servesName(h *ir.HostFragment, name string) bool {
 	return hostname.Overlaps(h.SNI, name)
 }
 
-// hides reports whether the fragment is a Mapping that the full default host would serve, and this set's host does not.
+// hides reports whether the fragment is a Mapping or an Ingress rule that the full default host would serve, and this set's host does not.
 func (s *routeSet) hides(f *ir.RouteFragment) bool {
 	if !s.host.IngressRulesOnly || f.Shadow || isChallenge(f) {
 		return false
 	}
-	if f.Origin == nil || f.Origin.Kind != "Mapping" {
+	isMapping := f.Origin != nil && f.Origin.Kind == "Mapping"
+	if !isMapping && !f.NeedsHost {
 		return false
 	}
 	matchesByName := f.Hosts.Kind == ir.HostGlob && servesName(s.host, f.Hosts.Value)
@@ -86,5 +87,6 @@ func (s *routeSet) link(fragments []*ir.RouteFragment, v *variants) ([]*ir.Route
 		return linkGroup(fragments, s.host, v)
 	}
 	hidden := v.plain(winners[i], needsAuthority(s.host, winners[i]))
-	return []*ir.Route{{Name: hidden.Name, Origins: hidden.Origins, Match: hidden.Match, Direct: &ir.DirectResponse{Status: http.StatusNotFound}}}, nil
+	notFound := &ir.DirectResponse{Status: http.StatusNotFound, Reason: ir.ReasonNoHost}
+	return []*ir.Route{{Name: hidden.Name, Origins: hidden.Origins, Match: hidden.Match, Direct: notFound}}, nil
 }

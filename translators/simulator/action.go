@@ -91,8 +91,12 @@ func (o *Outcome) addDefaults(effective *ir.Forward) {
 	if o.Retry == nil {
 		o.DefaultRetry = effective.Retry
 	}
-	if effective.TimeoutMillis != *o.TimeoutMillis {
-		o.HeadersTimeoutMillis = effective.Retry.PerTryTimeoutMillis
+	if effective.TimeoutMillis == *o.TimeoutMillis {
+		return
+	}
+	o.HeadersTimeoutMillis = effective.Retry.PerTryTimeoutMillis
+	if o.HeadersTimeoutMillis == nil { // The retry conditions leave no timeout.
+		o.TimeoutMillis = &effective.TimeoutMillis
 	}
 }
 

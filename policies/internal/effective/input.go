@@ -52,7 +52,7 @@ type Route struct {
 	Weight   *int      `json:"weight,omitzero" doc:"Percentage that the source object asks for in a split with other routes"`
 
 	Timeout        *int64   `json:"timeout_ms,omitzero" doc:"Request timeout, or the perTryTimeout that replaces the default of an Ingress; 0 means unlimited. Absent unless the route forwards HTTP"`
-	TimeoutOmitted bool     `json:"timeout_omitted" doc:"True if timeout_ms is a default because neither a Mapping or Gateway API route nor a RoutePolicy sets one. For an Ingress, only with ingressDefaults: HTTPRoute"`
+	TimeoutOmitted bool     `json:"timeout_omitted" doc:"True if timeout_ms is a default because neither a Mapping or Gateway API route nor a RoutePolicy sets one. For an Ingress, only if it has no timeout"`
 	ConnectTimeout int64    `json:"connect_timeout_ms,omitzero" doc:"Longest connect timeout of the backends"`
 	IdleTimeout    *int64   `json:"idle_timeout_ms,omitzero" doc:"Absent if Envoy's default applies; 0 means unlimited"`
 	IdleImplied    bool     `json:"idle_timeout_implied,omitzero" doc:"True if idle_timeout_ms is 0 only because a request timeout of 0 turned it off"`

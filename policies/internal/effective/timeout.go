@@ -27,6 +27,10 @@ func (b *builder) setTimeouts(r builtRoute, node *ir.Route, declared *ir.Forward
 	if tryReplacesTimeout(node) {
 		r.Timeout = f.Retry.PerTryTimeoutMillis
 	}
+	if retriesRemoveTimeout(node) {
+		r.Timeout = new(int64)
+		r.TimeoutOmitted = true
+	}
 	if equals(f.IdleTimeoutMillis, 0) && !setsIdle {
 		// The idle timeout stays off if a policy replaces the request timeout of 0. A Gateway API rule has no idle timeout field.
 		sourceImplies := declared.TimeoutMillis == 0 || r.source.api == gatewayAPI
@@ -39,8 +43,17 @@ func (b *builder) setTimeouts(r builtRoute, node *ir.Route, declared *ir.Forward
 // tryReplacesTimeout reports whether a written perTryTimeout takes the place of the default timeout of an Ingress.
 func tryReplacesTimeout(node *ir.Route) bool {
 	f := node.Forward
-	limitsTries := f.Retry != nil && f.Retry.PerTryTimeoutMillis != nil && *f.Retry.PerTryTimeoutMillis > 0
-	return limitsTries && node.EffectiveForward().TimeoutMillis != f.TimeoutMillis
+	return limitsTries(f) && node.EffectiveForward().TimeoutMillis != f.TimeoutMillis
+}
+
+// retriesRemoveTimeout reports whether written retry conditions leave an Ingress without its default timeout.
+func retriesRemoveTimeout(node *ir.Route) bool {
+	f := node.EffectiveForward()
+	return f.TimeoutMillis != node.Forward.TimeoutMillis && !limitsTries(f)
+}
+
+func limitsTries(f *ir.Forward) bool {
+	return f.Retry != nil && f.Retry.PerTryTimeoutMillis != nil && *f.Retry.PerTryTimeoutMillis > 0
 }
 
 // markDefaults lists the fields that still have the default values of a Wasm module. d may be nil.

@@ -32,6 +32,7 @@ func (t *translation) streamCluster(name, host string) string {
 	}
 	stream := *t.fragments.Clusters[i]
 	stream.TrafficDefaults = false
+	stream.UseStreamDefaults()
 	stream.Name = emissary.StreamClusterName(&stream, t.source.Ref, host)
 	needs := ir.Fragments{Clusters: []*ir.Cluster{&stream}}
 	if slices.Contains(t.fragments.ModuleClusters, name) {

@@ -1,4 +1,4 @@
-# Certificates of Ingresses: who names the same host and certificate stands beside the other, another certificate is refused, a missing one costs TLS alone (whoever issues it may ask in clear text). Mappings are not on these hosts, and keep the one that is made up.
+# Certificates of Ingresses: who names the same host and certificate stands beside the other, the oldest certificate is served, a missing one costs TLS alone (whoever issues it may ask in clear text). Mappings are not on these hosts, and keep the one that is made up.
 {apiVersion: getambassador.io/v3alpha1, kind: Listener, metadata: {name: http, namespace: gw}, spec: {port: 8080, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}}}
 ---
 {apiVersion: getambassador.io/v3alpha1, kind: Listener, metadata: {name: https, namespace: gw}, spec: {port: 8443, protocol: HTTPS, securityModel: XFP, hostBinding: {namespace: {from: ALL}}}}

@@ -32,9 +32,8 @@ spec:
 ---
 apiVersion: networking.k8s.io/v1
 kind: Ingress
-metadata: {name: web, namespace: shop}
+metadata: {name: web, namespace: shop, annotations: {kubernetes.io/ingress.class: ambassador}} # keeps the default host away
 spec:
-  ingressClassName: chancery
   tls: [{hosts: [shop.test], secretName: shop}]
   rules:
   - host: shop.test

@@ -178,14 +178,16 @@ const maxRetryBody = 16 << 20
 
 func retry(t policyfield.Checker, path string, c *v1alpha1.Retry) *ir.RetryPolicy {
 	on := policyfield.Each(t, path+".conditions", c.Conditions, func(path, value string) string { return t.OneOf(path, value, retryConditions...) })
-	if on == nil {
-		on = []string{"connect-failure", "refused-stream", "reset"}
+	hasDefaultConditions := on == nil
+	if hasDefaultConditions { // After any other reset, the backend may have processed a POST.
+		on = []string{"connect-failure", "refused-stream", "reset-before-request"}
 	}
 	if len(c.Codes) > 0 {
 		on = append(on, "retriable-status-codes")
 	}
 	return &ir.RetryPolicy{
 		On:                  strings.Join(on, ","),
+		Idempotent:          hasDefaultConditions,
 		NumRetries:          t.Number(path+".attempts", c.Attempts, 0, 1000),
 		StatusCodes:         policyfield.Each(t, path+".codes", c.Codes, func(path string, code int64) uint32 { return *t.Number(path, &code, 400, 599) }),
 		PerTryTimeoutMillis: t.Millis(path+".perTryTimeout", c.PerTryTimeout, time.Millisecond),
@@ -206,26 +208,16 @@ func ownRetry(r *Route, policy *ir.RetryPolicy) (*ir.RetryPolicy, bool) {
 	return own, hasOwnRetry(r)
 }
 
-var codeRetryCutsResponses = snapshot.Notice.Code("CH-ATTACH-053", "retry cuts off the long responses of an Ingress",
-	"The default timeout of an Ingress limits only the wait for the start of a response. With a retry that has no perTryTimeout, it covers "+
-		"the whole response, because Envoy would otherwise repeat a slow POST. A longer download gets status 200, and then ends early.",
-	"Set retry.perTryTimeout to limit the wait for the start of a response, or timeouts.request to limit the whole response.")
+var _ = snapshot.Notice.Code("CH-ATTACH-053", "retry cuts off the long responses of an Ingress",
+	"This code is no longer reported. It meant that the default timeout of an Ingress with retries covered the whole response.",
+	"Upgrade Chancery.")
 
 // setRetry runs after setTimeout.
 func setRetry(r *Route, p *ir.RetryPolicy) {
-	r.Forward.Retry = nil
-	limitWithoutRetry := r.EffectiveForward().TimeoutMillis
 	r.Forward.Retry = p
 	limit := r.EffectiveForward().TimeoutMillis
 	if limit == 0 || hasOwnRetry(r) {
 		return
-	}
-	if limitWithoutRetry == 0 {
-		message := fmt.Sprintf("with the retry of a RoutePolicy, the default timeout of %d ms covers the whole response, "+
-			"so a longer download is cut off", limit)
-		help := fmt.Sprintf("add retry.perTryTimeout: %s, which limits only the wait for the start of a response, or set timeouts.request",
-			time.Duration(limit)*time.Millisecond)
-		r.Diagnostics = append(r.Diagnostics, r.Source.About(snapshot.Warning, codeRetryCutsResponses, "", message, help))
 	}
 	const help = "use a shorter duration, or raise timeouts.request"
 	if policyfield.ValueOr(p.PerTryTimeoutMillis, 0) >= limit && !r.HasBackendRequest() {

@@ -105,8 +105,11 @@ func (r *Result) needsClass(route, class *snapshot.Object) bool {
 	if ingress.ClassOf(route) == "" {
 		return class.Annotations[networking.AnnotationIsDefaultIngressClass] == "true" || class.Annotations["chancery.dev/adopt-classless"] == "true"
 	}
-	name := ingress.Spec(route).IngressClassName // A class in the annotation needs no IngressClass.
-	return name != nil && *name == class.Name
+	if name := ingress.Spec(route).IngressClassName; name != nil {
+		return *name == class.Name
+	}
+	annotated := ingress.ClassOf(route)
+	return annotated == class.Name && annotated != "ambassador" // Emissary's annotation needs no IngressClass.
 }
 
 // hasSameSpec ignores labels and annotations. If they have an effect, the compiled routes differ.

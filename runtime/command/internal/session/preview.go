@@ -35,11 +35,7 @@ func (sess *Session) PreviewPaths(ctx context.Context, paths []string) (*preview
 // Preview evaluates a revision, and finds its gaps. t may be nil.
 func (sess *Session) Preview(ctx context.Context, c evaluate.Config, in *input.Revision, t *Timings) (*preview.Result, error) {
 	front, configured := c.FrontEnd(), c.Settings.DefaultCertificate
-	// Without the setting, any Host replaces the default host.
-	replaces := func(namespace string) bool {
-		return configured == "" || slices.Contains(c.Settings.PlatformNamespaces(), namespace)
-	}
-	if in.NeedsDefaultCertificate(front.Options().AdoptIngressClasses, replaces) {
+	if in.NeedsDefaultCertificate(front.Options().AdoptIngressClasses, configured != "") {
 		c.Settings = new(*c.Settings)
 		c.Settings.DefaultCertificate = cmp.Or(configured, c.Settings.Namespace+"/assumed-default-certificate")
 		namespace, name, _ := strings.Cut(c.Settings.DefaultCertificate, "/")

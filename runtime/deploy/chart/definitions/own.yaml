@@ -788,7 +788,7 @@ spec:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     tcpKeepalive:
-                      description: Sends TCP keepalive probes, with times rounded down to seconds. By default, none are sent.
+                      description: Sends TCP keepalive probes, with times rounded down to seconds. By default, none are sent for an HTTP route.
                       properties:
                         idleTime:
                           description: Idle time before the first probe, as a duration from 1s to 9h. The default is that of the operating system.
@@ -1560,7 +1560,7 @@ spec:
                         type: integer
                       type: array
                     conditions:
-                      description: Conditions of Envoy's retry_on, such as 5xx. The default is connect-failure, refused-stream and reset.
+                      description: Conditions of Envoy's retry_on, such as 5xx. They apply to every method. By default, Envoy retries after a failed or reset connection, but repeats no sent POST, PATCH or LOCK.
                       items:
                         type: string
                       type: array

@@ -122,13 +122,24 @@ func (d *Describer) backend(cluster *ir.Cluster) []Setting {
 	if settings, isKnown := d.clusters[cluster]; isKnown {
 		return settings
 	}
-	written := d.connection(cluster)
+	written := d.connection(withoutDefaultKeepalive(cluster))
 	settings := d.connection(withEnvoyLimits(cluster.Effective()))
 	for i, s := range settings {
 		settings[i].origin.isDefault = !slices.ContainsFunc(written, func(w Setting) bool { return w.Field == s.Field })
 	}
 	d.clusters[cluster] = settings
 	return settings
+}
+
+// withoutDefaultKeepalive removes the keepalive that a TCP or TLS route gets if no object sets one.
+func withoutDefaultKeepalive(cluster *ir.Cluster) *ir.Cluster {
+	var defaults ir.Cluster
+	defaults.UseStreamDefaults()
+	out := *cluster
+	if out.Keepalive == defaults.Keepalive {
+		out.Keepalive = nil
+	}
+	return &out
 }
 
 // withEnvoyLimits fills in Envoy's default circuit breakers, so that a first limit of 5000 does not look like a lower one.

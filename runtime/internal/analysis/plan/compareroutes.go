@@ -100,7 +100,7 @@ func isUsers(r *ir.Route) bool {
 
 // isClosed reports whether Chancery rejects a route's requests because of an error or a denial.
 func isClosed(r *ir.Route) bool {
-	besideRoute := []ir.Reason{"", ir.ReasonAmbiguous, ir.ReasonClearText, ir.ReasonMisdirected, ir.ReasonClientCA}
+	besideRoute := []ir.Reason{"", ir.ReasonAmbiguous, ir.ReasonClearText, ir.ReasonMisdirected, ir.ReasonClientCA, ir.ReasonNoHost}
 	return r != nil && r.Rejects() && !slices.Contains(besideRoute, r.Direct.Reason)
 }
 

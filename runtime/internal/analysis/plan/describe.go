@@ -240,8 +240,11 @@ func (c *collector) forward(p place, r *ir.Route) {
 	written := r.Forward
 	effective := *r.EffectiveForward()
 	timeout := p.below(field{name: requestTimeoutField, effect: Limit, unit: time.Millisecond})
-	c.value(timeout, written.TimeoutMillis)
-	if effective.TimeoutMillis != written.TimeoutMillis { // The back end has made it the timeout of a try.
+	// The back end makes the default timeout of an Ingress that of a try, unless its retry conditions rule that out.
+	if effective.TimeoutMillis == written.TimeoutMillis || effective.Retry.PerTryTimeoutMillis == nil {
+		c.value(timeout, effective.TimeoutMillis)
+	} else {
+		c.value(timeout, written.TimeoutMillis)
 		c.settings[len(c.settings)-1].Value += untilHeaders
 		effective.Retry = new(*effective.Retry)
 		effective.Retry.PerTryTimeoutMillis = cmp.Or(written.Retry, &ir.RetryPolicy{}).PerTryTimeoutMillis

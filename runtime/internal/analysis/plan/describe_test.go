@@ -130,7 +130,7 @@ func TestSettingsHaveTheUsersNamesValuesAndSources(t *testing.T) {
 			"serverName | edge | Module/default/ambassador spec.config.server_name"}},
 		"Ingress": {objecttest.Manifest("Ingress", "default/r",
 			"ingressClassName: c, rules: [{host: a.test, http: {paths: [{path: /i, pathType: Prefix, backend: {service: {name: web, port: {number: 80}}}}]}}]"), []string{
-			"backendRefs | web:80 | spec.rules", "timeouts.request | 3s until the response headers | default"}},
+			"backendRefs | web:80 | spec.rules", "timeouts.request | 30s until the response headers | default"}},
 		"TCPRoute": {objecttest.Manifest("TCPRoute", "default/r", "parentRefs: [{name: g}], rules: [{backendRefs: [{name: web, port: 80}]}]") +
 			samplePolicy("TCPRoute", "r", "ipDeny: [10.0.0.0/8]"), []string{
 			"on Gateway/default/g port 9000", "backendRefs | web:80 | spec.rules[0].backendRefs", "ipDeny | 10.0.0.0/8 | " + policy + "ipDeny"}},

@@ -52,7 +52,7 @@ func (p place) from(origins []ir.Origin) place {
 
 // usualValues are the values that the front ends give a field that no object sets.
 var usualValues = map[string][]string{
-	"timeouts.request":                   {"0s (no limit)", "3s", "3s" + untilHeaders},
+	"timeouts.request":                   {"0s (no limit)", "3s", "30s" + untilHeaders},
 	"statPrefix":                         {"ingress_http", "ingress_https"},
 	"filters.cors":                       {"true"},
 	"upgrades":                           {"websocket"},

@@ -299,7 +299,8 @@ func ownResponse(o *simulator.Outcome) *response {
 	if o.Kind == simulator.Answered && o.Reason != "" { // A fixed response has a reason only in place of its location.
 		out.unknown = unknownLocation
 	}
-	if o.Kind == simulator.Answered && o.Matched.Direct.Reason != "" {
+	hasReason := o.Kind == simulator.Answered && o.Matched.Direct.Reason != ""
+	if hasReason && o.Matched.Direct.Reason != ir.ReasonNoHost {
 		out.rejectedBy, out.by = "closed", serving.ClosedBy(o.Matched)
 		out.reason = "the route fails closed (" + string(o.Matched.Direct.Reason) + ")"
 	}

@@ -133,7 +133,7 @@ func TestAnotherRouteDoesNotChangeItsNeighbors(t *testing.T) {
 	s := site{"frame": frame, "a": routeWith("shop", "a", guard), "b": routeWith("shop", "b", guard)}
 	old := compile(t, s.file(t))
 	for _, name := range []string{"c", "d", "e"} {
-		s[name] = routeWith("shop", name, "retry: {attempts: 4}")
+		s[name] = routeWith("shop", name, "retry: {attempts: 4, conditions: [5xx]}")
 	}
 	testenv.EqualLines(t, linesOf(diff(t, old, s.file(t))), "action: (no route) -> forwards: HTTPRoute/shop/c, HTTPRoute/shop/d, HTTPRoute/shop/e")
 }

@@ -66,7 +66,7 @@ func (e *Explainer) Request(trace *simulator.Trace) []string {
 		switch {
 		case o.Kind == simulator.Intercepted && len(o.Filters) > 0:
 			found.add("", t.describe(route, failure{cause: cause{by: cmp.Or(o.Filters[len(o.Filters)-1].Origins...), status: o.Status}}))
-		case o.Kind == simulator.NotFound || o.Kind == simulator.Refused:
+		case o.Kind == simulator.NotFound || o.Kind == simulator.Refused || lacksHost(o.Matched):
 			found.add("", e.otherListener(trace))
 			path, _, _ := strings.Cut(cmp.Or(trace.Path, trace.Request.Path), "?")
 			e.addInactive(&found, host, path)

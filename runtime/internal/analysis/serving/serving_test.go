@@ -113,7 +113,7 @@ func TestProblems(t *testing.T) {
 		"canary without weight, and shadow": {mapping("m", "a.test", "/", "") + mapping("c", "a.test", "/", "weight: 0") + mapping("s", "a.test", "/", "shadow: true"), nil},
 		"wildcard route yields on one host": {mapping("m", "*", "/x/", "") + mapping("n", "a.test", "/x/", "precedence: 1"), nil},
 		"external names":                    {mapping("m", "a.test", "/m/", "service: example.com") + mapping("n", "a.test", "/n/", "service: 192.0.2.1"), nil},
-		"no Host": {mapping("m", "x.test", "/", "") + ingressFor("i", "web", "x.test") + ingressFor("j", "web", "a.test", "y.test"),
+		"no Host": {mapping("m", "x.test", "/", "") + ofEmissary(ingressFor("i", "web", "x.test")+ingressFor("j", "web", "a.test", "y.test")) + ingressFor("k", "web", "z.test"),
 			map[string]string{"m": "NotAttached all CH-LINK-001", "i": "NotAttached all CH-LINK-001", "j": "NotAttached some y.test"}},
 		"TCP route without a share": {objecttest.Manifest("TCPMapping", "t", "port: 9000, weight: 0, service: 'web:80'"), map[string]string{"t": "NotAttached all CH-LINK-009"}},
 		"Host only redirects":       {objecttest.Manifest("Host", "r", "hostname: r.test") + mapping("m", "r.test", "/m/", ""), map[string]string{"m": "NotAttached all redirect"}},
@@ -266,6 +266,12 @@ func TestExplainRequest(t *testing.T) {
 	}
 }
 
+// ofEmissary gives Ingresses a class whose rules need a Host.
+func ofEmissary(ingresses string) string {
+	return objecttest.Manifest("IngressClass", "emissary", "controller: getambassador.io/ingress-controller") +
+		strings.ReplaceAll(ingresses, "ingressClassName: c,", "ingressClassName: emissary,")
+}
+
 func explain(t *testing.T, r *translators.Result, url string, headers ...string) string {
 	t.Helper()
 	request, err := simulator.ParseRequest("GET", url, headers)
@@ -277,7 +283,8 @@ func explain(t *testing.T, r *translators.Result, url string, headers ...string)
 }
 
 func TestNotFoundListsOnlyRoutesForThePath(t *testing.T) {
-	r := compile(t, mapping("m", "x.test", "/m/", "")+mapping("re", "x.test", "'/r[0-9]+'", "prefix_regex: true")+ingressFor("i", "web", "x.test")+
+	r := compile(t, mapping("m", "x.test", "/m/", "")+mapping("re", "x.test", "'/r[0-9]+'", "prefix_regex: true")+ofEmissary(ingressFor("i", "web", "x.test"))+
+		ingressFor("k", "web", "z.test")+
 		strings.Replace(httpRoute("h", "x.test", "/h"), "name: g,", "name: absent,", 1))
 	for path, want := range map[string]string{"/m/x?q": "Mapping/app/m", "/r12": "Mapping/app/re", "/i/x": "Ingress/app/i", "/h": "HTTPRoute/app/h", "/rx": "", "/": ""} {
 		got := explain(t, r, "http://x.test"+path)

@@ -190,6 +190,11 @@ func (t *table) coveredBy(earlier *ir.Route) cause {
 
 func isHTTPSRedirect(r *ir.Route) bool { return r.Own && r.Redirect != nil }
 
+// lacksHost reports whether the route only keeps the requests of an object without a Host from a wider Ingress rule. r may be nil.
+func lacksHost(r *ir.Route) bool {
+	return r != nil && r.Direct != nil && r.Direct.Reason == ir.ReasonNoHost
+}
+
 // isCloser reports whether the evaluator inserted the route to close requests of the route that follows it.
 func isCloser(r *ir.Route) bool { return r.Name == ir.ClosedCluster }
 

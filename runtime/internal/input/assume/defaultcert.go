@@ -12,15 +12,15 @@ import (
 )
 
 // NeedsDefaultCertificate reports whether an Ingress of the classes relies on its controller's default certificate. The result is
-// the same for all revisions, because that certificate opens HTTPS for every host. replaces reports whether a Host of the namespace
-// turns it off.
-func (r *Revision) NeedsDefaultCertificate(classes []string, replaces func(namespace string) bool) (needs bool) {
+// the same for all revisions, because that certificate opens HTTPS for every host. Beside a Host, it must be configured:
+// the setting would also serve the Ingresses of Emissary's classes that have no Host.
+func (r *Revision) NeedsDefaultCertificate(classes []string, isConfigured bool) (needs bool) {
 	if len(classes) == 0 {
 		return false
 	}
 	for _, revision := range r.all {
-		for host := range revision.read.List(v3alpha1.KindHost) {
-			if replaces(host.Namespace) {
+		for range revision.read.List(v3alpha1.KindHost) {
+			if !isConfigured {
 				return false
 			}
 		}

@@ -1,4 +1,4 @@
-# Only the retry of the Ingress a makes the default timeout cover the whole response, and only it gets a warning.
+# With retry, the default timeout of an Ingress applies to each try. The conditions of f would repeat a slow POST, so it has none.
 {apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {name: chancery}, spec: {controllerName: chancery.dev/gateway-controller}}
 ---
 apiVersion: gateway.networking.k8s.io/v1
@@ -69,6 +69,20 @@ metadata: {name: d, namespace: shop}
 spec:
   targetRefs: [{group: networking.k8s.io, kind: Ingress, name: d}]
   retry: {attempts: 0}
+---
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata: {name: f, namespace: shop}
+spec:
+  ingressClassName: chancery
+  rules: [{host: f.test, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: web, port: {number: 80}}}}]}}]
+---
+apiVersion: chancery.dev/v1alpha1
+kind: RoutePolicy
+metadata: {name: f, namespace: shop}
+spec:
+  targetRefs: [{group: networking.k8s.io, kind: Ingress, name: f}]
+  retry: {conditions: [5xx]}
 ---
 apiVersion: gateway.networking.k8s.io/v1
 kind: HTTPRoute
