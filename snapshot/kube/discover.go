@@ -247,6 +247,7 @@ func (s *Source) startQueries(ctx context.Context, k *servedKind) {
 		for old := range s.state.queries {
 			if old.cancel == nil && old.kind.GroupKind() == q.kind.GroupKind() && old.fields == f {
 				q.objects, q.inherited, q.synced, q.problem, q.startup = old.objects, true, old.synced, old.problem, old.startup
+				q.isBlind = old.isBlind
 				delete(s.state.queries, old)
 			}
 		}

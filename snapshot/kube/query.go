@@ -43,6 +43,8 @@ type query struct {
 	problem *snapshot.Diagnostic
 	// failure is set while requests fail.
 	failure *failure
+	// isBlind is set from a failed request until the query follows the kind again, unless the kind no longer exists.
+	isBlind bool
 	// following is set from a list or a resumed watch until the watch ends. interruptedAt is then the time of that end.
 	following     bool
 	interruptedAt time.Time
@@ -138,6 +140,7 @@ func (q *query) recordError(ctx context.Context, err error) {
 	cs := q.source.state
 	cs.mu.Lock()
 	q.failure = q.failure.continued(err)
+	q.isBlind = !apierrors.IsNotFound(err)
 	listed := q.synced
 	cs.mu.Unlock()
 	if !listed {

@@ -108,7 +108,11 @@ func (s *Source) recordProbeResponse() {
 
 // markFollowing records that the query has been listed or has resumed its watch. The caller holds clusterState.mu.
 func (q *query) markFollowing() {
+	if q.failsToReadGuards() {
+		q.source.state.resumption.begin(time.Now()) // The waiting routes must not overtake the events that the watch has missed.
+	}
 	q.following, q.interruptedAt, q.failure = true, time.Time{}, nil
+	q.isBlind = false
 	q.source.state.resumption.recordResumed()
 	q.source.notify()
 }

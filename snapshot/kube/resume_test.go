@@ -2,12 +2,17 @@ package kube
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
 )
 
@@ -214,6 +219,49 @@ func TestSnapshotsWaitForInterruptedWatches(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { scenario(newThreeKinds(t)) })
 		})
 	}
+}
+
+func TestNewRequestsWaitWhileRoutePoliciesCannotBeRead(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newThreeKinds(t)
+		put := func(name, spec string) {
+			text := fmt.Appendf(nil, `{"apiVersion": "getambassador.io/v3alpha1", "kind": "Mapping", "metadata": {"name": %q}, "spec": {%s}}`, name, spec)
+			o, _ := api.Decode(text, snapshot.Source{}, nil)
+			updated := &decodedObject{objects: []*snapshot.Object{o}}
+			s.state.replace(s.routes.objects[name], updated)
+			s.routes.objects[name] = updated
+		}
+		expect := func(want string, waiting int) {
+			t.Helper()
+			current, _ := s.state.snapshot()
+			var got []string
+			for o := range current.List(v3alpha1.KindMapping) {
+				spec := o.Spec.(*v3alpha1.MappingSpec)
+				got = append(got, spec.Prefix+spec.Service)
+			}
+			if slices.Sort(got); strings.Join(got, " ") != want || len(current.Findings()) != waiting {
+				t.Errorf("got %v with %v, want %s with %d warnings", got, current.Findings(), want, waiting)
+			}
+		}
+		s.guards.synced = true
+		s.guards.recordError(t.Context(), errors.New("the watch is forbidden"))
+		put("a", `"prefix": "/a/", "service": "old"`)
+		put("b", `"prefix": "/b/", "service": "old"`)
+		expect("/a/old /b/old", 0) // the first snapshot
+
+		s.started.Store(true)
+		put("a", `"prefix": "/a/", "service": "new"`)
+		put("b", `"prefix": "/moved/", "service": "old"`)
+		put("c", `"prefix": "/c/", "service": "old"`)
+		expect("/a/new /b/old", 2)
+		s.failProbes(1)
+		expect("/a/new /b/old", 2)
+
+		s.resume(s.guards)
+		s.waitsAfter(0, true)
+		expect("/a/new /c/old /moved/old", 0)
+	})
 }
 
 func TestWaitProlongsButNeverStartsBehind(t *testing.T) {

@@ -147,13 +147,16 @@ func (cs *clusterState) snapshot() (s *snapshot.Snapshot, changed bool) {
 	put := make([]*snapshot.Object, 0, len(cs.dirty))
 	var remove, postponed []snapshot.Ref
 	cs.pruneTerminating()
+	mayLackGuards := cs.mayLackGuards()
+	waiting := map[snapshot.Ref]*snapshot.Object{}
 	for _, r := range cs.dirty {
 		previous, current := cs.last.Get(r.GroupKind(), r.Namespace, r.Name), cs.activeCandidate(r)
 		switch {
+		case current != nil && previous != nil && previous.Hash == current.Hash:
+		case current != nil && mayLackGuards && cs.mayAddRequests(previous, current):
+			waiting[r] = current
 		case current != nil:
-			if previous == nil || previous.Hash != current.Hash {
-				put = append(put, current)
-			}
+			put = append(put, current)
 		case previous == nil:
 		case cs.leavesLate(previous):
 			postponed = append(postponed, r)
@@ -161,15 +164,18 @@ func (cs *clusterState) snapshot() (s *snapshot.Snapshot, changed bool) {
 			remove = append(remove, r)
 		}
 	}
-	cs.dirty = postponed
-	next, changed := cs.last.Advance(put, remove, cs.diagnostics())
+	cs.dirty = slices.AppendSeq(postponed, maps.Keys(waiting))
+	next, changed := cs.last.Advance(put, remove, cs.diagnostics(waiting))
 	cs.last = next
 	return next, changed
 }
 
 // diagnostics returns the diagnostics of all objects and kinds, sorted.
-func (cs *clusterState) diagnostics() []snapshot.Diagnostic {
+func (cs *clusterState) diagnostics(waiting map[snapshot.Ref]*snapshot.Object) []snapshot.Diagnostic {
 	out := slices.Clone(cs.kindDiagnostics)
+	for _, o := range waiting {
+		out = append(out, waitingWarning(o))
+	}
 	for u := range cs.diagnosed {
 		out = append(out, u.diagnostics...)
 	}
