@@ -16,7 +16,7 @@ var codePortGuard = snapshot.Notice.Code("CH-TENANT-012", "Guards of a shared po
 	"A tenant's listener or host shares a port with the platform, and inherits its guards and client certificate check. It is not served if they cannot be applied. "+
 		"That affects a TLS listener, TCPMapping or TLS passthrough that would inherit a mandatory guard other than a rate limit. "+
 		"If the port requires client certificates, it also affects a Host or listener that trusts another CA or does not terminate TLS. "+
-		"If several Gateways could supply the guards, the oldest does; but if one of them has no guards, the tenant inherits none. "+
+		"If several Gateways could supply the guards, the oldest one with guards does. "+
 		"If the platform has no Gateway on the port, the tenant inherits from the Gateways there that belong to no tenant.",
 	"To serve the name without these guards, use a port from spec.ports of the Tenant, or give the name a platform Host or listener without them.")
 
@@ -264,8 +264,7 @@ func (p *platformSections) owning(s *ir.SectionFragment) (owners []*ir.SectionFr
 	return filter(covering, func(o *ir.SectionFragment) bool { return o.Hostname == narrowest.Hostname }), true
 }
 
-// guardSection returns a tenant's section with the guards of the oldest owner, or nil if they cannot be applied. A kind of guard
-// counts only if every owner has one, because the port is otherwise open.
+// guardSection returns a tenant's section with the guards of the oldest guarded owner, or nil if they cannot be applied.
 func (p *sectionPlan) guardSection(s *ir.SectionFragment, owners []*ir.SectionFragment, covered bool) *ir.SectionFragment {
 	l, t := p.linker, p.topology
 	target := func(o *ir.SectionFragment) ir.PortOwner {
@@ -274,22 +273,26 @@ func (p *sectionPlan) guardSection(s *ir.SectionFragment, owners []*ir.SectionFr
 		}
 		return ir.PortOwner{Object: o.Gateway}
 	}
-	guarded, httpOnly, demanding := true, true, true
-	for _, o := range owners {
+	policiesOf := func(o *ir.SectionFragment) []*ir.RoutePolicy {
 		at := target(o)
-		policies := slices.Concat(t.parentGuards[ir.PortOwner{Object: o.Gateway}], t.parentGuards[ir.PortOwner{Object: at.Object}], t.parentGuards[at])
-		demandReaches := covered || !o.DemandsForHostname
-		guarded, demanding = guarded && len(policies) > 0, demanding && o.Demanding && demandReaches
-		if o.HTTP == nil { // Only a policy that names a TCP or TLS listener guards it.
-			policies = t.parentGuards[ir.PortOwner{Object: o.Origin.Ref, Listener: o.Listener}]
-			httpOnly = httpOnly && covered
-		}
-		httpOnly = httpOnly && slices.ContainsFunc(policies, needsHTTP)
-		if !guarded && !demanding {
-			return s
-		}
+		return slices.Concat(t.parentGuards[ir.PortOwner{Object: o.Gateway}], t.parentGuards[ir.PortOwner{Object: at.Object}], t.parentGuards[at])
 	}
-	owner, out := owners[oldest(owners, func(o *ir.SectionFragment) *snapshot.Object { return o.Origin })], s
+	demands := func(o *ir.SectionFragment) bool {
+		demandReaches := covered || !o.DemandsForHostname
+		return o.Demanding && demandReaches
+	}
+	owners = filter(owners, func(o *ir.SectionFragment) bool { return len(policiesOf(o)) > 0 || demands(o) })
+	if len(owners) == 0 {
+		return s
+	}
+	owner := owners[oldest(owners, func(o *ir.SectionFragment) *snapshot.Object { return o.Origin })]
+	guarded := len(policiesOf(owner)) > 0
+	demanding := demands(owner)
+	httpOnly := slices.ContainsFunc(policiesOf(owner), needsHTTP)
+	if owner.HTTP == nil { // Only a policy that names a TCP or TLS listener guards it.
+		httpOnly = covered && slices.ContainsFunc(t.parentGuards[target(owner)], needsHTTP)
+	}
+	out := s
 	if demanding && s.Closed == "" {
 		out = new(*s)
 		out.TLS = withClientCheck(s.TLS, owner.TLS)

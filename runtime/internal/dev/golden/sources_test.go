@@ -89,6 +89,8 @@ func indirectCause(change plan.Change, added snapshot.Ref) string {
 		return "the route removes a header of the inherited policy"
 	case is("RoutePolicy", "timeouts.request", "HTTPRoute"):
 		return "the policy replaces a lower ceiling"
+	case is("Gateway", "ipAllow", "RoutePolicy"):
+		return "a tenant's listener inherits the guard of the added Gateway"
 	case is("ConfigMap", "accessLog.level", "RoutePolicy"):
 		return "routeLevels puts the level into effect"
 	case is("Module", "globalRateLimit", "Mapping"):
