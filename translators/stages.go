@@ -16,6 +16,7 @@ import (
 
 // targetResolver is a *targets.Resolver.
 type targetResolver interface {
+	Selection(policy snapshot.Ref) (routes map[snapshot.Ref]bool, unmatched []int)
 	Update(targets.Input) []targets.Result
 	Fragments(yield func(snapshot.Ref, *ir.Fragments) bool)
 	CloseStreams(p *ir.Program, requests []*ir.EndpointRequest, also []*ir.FilterChain) (*ir.Program, []*ir.EndpointRequest)

@@ -173,7 +173,7 @@ func TestLostTargetSparesOtherTenants(t *testing.T) {
 
 func TestLostRouteOfAnnotationOrSelector(t *testing.T) {
 	const url = "a.test:8081/admin"
-	for metadata, afterDeletion := range map[string]string{namesP: "503", adminLabel: ""} {
+	for _, metadata := range []string{namesP, adminLabel} {
 		base := markedRoutes(t, metadata).with("Knative", "").with("p", routePolicy("app/p", byLabel, officeOnly))
 		c := newControlPlane(t, "", nil)
 		c.serve(base.load(t))
@@ -181,8 +181,35 @@ func TestLostRouteOfAnnotationOrSelector(t *testing.T) {
 		c.expectTreatment(c.serve(unattached.load(t)), url, "503")
 		c.newPod().expectNothingLost("the route no longer asks for the policy", unattached.edited(t, "HTTPRoute", metadata, ""))
 		c.expectNothingLost("renamed with its metadata", base.edited(t, "HTTPRoute", "name: admin", "name: v2"))
-		c.expectTreatment(c.serve(base.with("HTTPRoute", "").load(t)), url, afterDeletion)
+		c.expectTreatment(c.serve(base.with("HTTPRoute", "").load(t)), url, "503")
 		c.expectNothingLost("the policy is deleted too", base.with("HTTPRoute", "").with("p", ""))
+	}
+}
+
+func TestEditWithoutAMatchReleasesNoTarget(t *testing.T) {
+	t.Parallel()
+	const url = "a.test:8081/admin"
+	byName := func(name string) string {
+		return "targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: " + name + "}]"
+	}
+	byGateway := func(name string) string { return strings.Replace(byName(name), "HTTPRoute", "Gateway", 1) }
+	for correct, typo := range map[string]string{
+		byName("admin"):   byName("amdin"),
+		byGateway("edge"): byGateway("amdin"),
+		byLabel:           "targetSelectors: [{matchLabels: {tier: amdin}}]",
+	} {
+		base := markedRoutes(t, adminLabel).with("Knative", "").with("p", routePolicy("app/p", correct, officeOnly))
+		c := newControlPlane(t, "", nil)
+		c.serve(base.load(t))
+		edited := base.with("p", routePolicy("app/p", typo, officeOnly))
+		c.expectTreatment(c.serve(edited.load(t)), url, "503")
+		again := edited.edited(t, "p", "amdin", "admn")
+		c.expectTreatment(c.serve(again.load(t)), url, "503")
+		pod := c.newPod()
+		pod.expectTreatment(pod.serve(again.load(t)), url, "503")
+		c.expectNothingLost("the typo is corrected", base)
+		c.serve(edited.load(t))
+		c.expectNothingLost("the policy is deleted", base.with("p", ""))
 	}
 }
 

@@ -132,6 +132,9 @@ func TestAddressListOutlivesItsStream(t *testing.T) {
 		return m.edited(t, "edge", "name: "+name+", port: "+port, "name: v2, port: "+port).
 			with("streams", strings.ReplaceAll(m["streams"], "sectionName: "+name, "sectionName: v2"))
 	}
+	retarget := func(target string) func(manifests) manifests {
+		return func(m manifests) manifests { return m.with("p", policyOn("p", target, officeOnly)) }
+	}
 	renameRoute := func(kind string) func(manifests) manifests {
 		return func(m manifests) manifests { return m.edited(t, "streams", kind, kind+"2") }
 	}
@@ -140,9 +143,11 @@ func TestAddressListOutlivesItsStream(t *testing.T) {
 		edit          func(manifests) manifests
 		want          string
 	}{
-		"TCPRoute":        {"TCPRoute/db", officeOnly, renameRoute(tcpRoute), "tcp=closed"},
-		"closed TCPRoute": {"TCPRoute/db", "externalAuth: {http: {url: 'http://web'}}", renameRoute(tcpRoute), "tcp=closed"},
-		"TLSRoute":        {"TLSRoute/db", officeOnly, renameRoute(tlsRoute), "tcp/db.test=closed"},
+		"TCPRoute":             {"TCPRoute/db", officeOnly, renameRoute(tcpRoute), "tcp=closed"},
+		"closed TCPRoute":      {"TCPRoute/db", "externalAuth: {http: {url: 'http://web'}}", renameRoute(tcpRoute), "tcp=closed"},
+		"TLSRoute":             {"TLSRoute/db", officeOnly, renameRoute(tlsRoute), "tcp/db.test=closed"},
+		"typo in the target":   {"TCPRoute/db", officeOnly, retarget("TCPRoute/bd"), "tcp=closed"},
+		"typo in the listener": {"Gateway/edge/tcp", officeOnly, retarget("Gateway/edge/tpc"), "tcp=closed"},
 		"TLSRoute that falls to a wildcard": {"TLSRoute/db", officeOnly,
 			func(m manifests) manifests {
 				return renameRoute(tlsRoute)(m).edited(t, "streams", "[db.test]", "[db.example]")

@@ -194,3 +194,29 @@ func (u *update) findStaleRoutes(changedSelectors []*policy) {
 		}
 	}
 }
+
+// Selection returns the routes that the policy's targetSelectors match, and the indexes of the selectors without a match.
+func (r *Resolver) Selection(ref snapshot.Ref) (routes map[snapshot.Ref]bool, unmatched []int) {
+	p := r.policies[ref]
+	if p == nil || p.fragments == nil {
+		return nil, nil
+	}
+	routes = map[snapshot.Ref]bool{}
+	for i := range p.spec().TargetSelectors {
+		matches := func(c *candidate) bool { return c != nil && p.selectors[i].match(ref.Namespace, c) != matchNone }
+		hasMatch := false
+		for route, user := range p.users {
+			if user.selected == nil {
+				continue
+			}
+			if matches(user.selected) || matches(user.selected.author) {
+				routes[route] = true
+				hasMatch = true
+			}
+		}
+		if !hasMatch {
+			unmatched = append(unmatched, i)
+		}
+	}
+	return routes, unmatched
+}

@@ -25,6 +25,8 @@ type route struct {
 	ancestors []ir.ParentStatus
 	// source is the route's customSource.
 	source snapshot.Ref
+	// selected is what selectors have read of the route, or nil.
+	selected *candidate
 }
 
 // resolution is the work on one route.
@@ -67,7 +69,7 @@ func (u *update) resolve(ref snapshot.Ref) (Result, bool) {
 		result.New = &ir.Fragments{Attachments: r.attachments}
 	}
 	if tracked {
-		now := &route{r.route.policies, result.New, r.findAncestors(), r.source}
+		now := &route{r.route.policies, result.New, r.findAncestors(), r.source, r.selected}
 		u.routes[ref] = now
 		for _, p := range now.policies {
 			p.users[ref], u.stalePolicies[p.ref] = now, true
@@ -188,6 +190,7 @@ func (r *resolution) attachSelecting() {
 		return
 	}
 	c := r.candidate(r.object)
+	r.selected = c
 	for _, p := range selecting {
 		switch m, binding := p.match(c); {
 		case m == matchExact:

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/object"
@@ -63,15 +65,27 @@ func (in *Round) binds(policy *ir.RoutePolicy, l *record) bool {
 	if !mayInherit(policy, l) || object.Recreated(l.PolicyUID, policy.Origin.Root().UID) {
 		return false
 	}
+	if l.Awaits != nil {
+		return true
+	}
 	o := in.existing(l.Target.Object)
 	switch l.By {
 	case byReference:
 		return refersTo(policy, l.Target)
 	case byAnnotation: // A deleted route never withdrew its annotation.
 		return o == nil || namesPolicy(o, l.Policy)
-	default: // A selector asks for no particular route, so a deleted route is not missing.
-		return o != nil && len(specOf(policy).TargetSelectors) > 0 && !isRelabeled(policy, l.Labels, o.Labels)
 	}
+	if o == nil { // Nor did it remove its labels.
+		return selectsLabels(policy, l.Labels)
+	}
+	return len(specOf(policy).TargetSelectors) > 0 && !isRelabeled(policy, l.Labels, o.Labels)
+}
+
+func selectsLabels(policy *ir.RoutePolicy, set labels.Set) bool {
+	return slices.ContainsFunc(specOf(policy).TargetSelectors, func(s v1alpha1.TargetSelector) bool {
+		selector, err := metav1.LabelSelectorAsSelector(&metav1.LabelSelector{MatchLabels: s.MatchLabels, MatchExpressions: s.MatchExpressions})
+		return err != nil || selector.Matches(set) // An invalid selector could mean any route.
+	})
 }
 
 // isRelabeled reports whether a label changed that the policy's selectors read. Other labels do not count: a Helm release that

@@ -82,6 +82,9 @@ func (in *Round) changedRoutes(was, now *ir.VirtualHost) (routes []*ir.Route) {
 	// has lost no target while the same parent serves it and neither is edited.
 	sameParent := !in.isEdited(parentOf(was).Object)
 	staysAttached := func(r *ir.Route) bool {
+		if slices.ContainsFunc(r.Policies, in.addsUnmatched) { // The rule may have lost its policy instead.
+			return false
+		}
 		return sameParent && len(r.Origins) == 1 && served[sourceRule{r.Origins[0], r.Rule}] && !in.isEdited(r.Origins[0])
 	}
 	return slices.DeleteFunc(routes, func(r *ir.Route) bool { return moved[r] || staysAttached(r) })

@@ -47,11 +47,14 @@ func (in *Round) inheritedBindings(policy snapshot.Ref, find func(*ir.RoutePolic
 		source = policy // A route records a stand-in under the name of its source.
 	}
 	for _, p := range in.successors(policy, source) {
+		if in.addsUnmatched(p.Origin.Ref) {
+			p = in.earlierPolicy(p.Origin.Ref) // Only that version shows how the former targets were bound.
+		}
 		for _, l := range find(p) {
 			isInherited := l.Policy == policy || l.By == byReference
 			isClaim := policy == source && sourceOf(object.Get(in.Baseline.Admitted, l.Target.Object)) == source // It was never guarded.
 			if isInherited && !isClaim {
-				out = append(out, l)
+				out = append(out, in.withAwaited(l))
 			}
 		}
 	}

@@ -9,7 +9,7 @@
 //  3. It records the requests of those routes as areas, which outlive the routes and the process (record.go).
 //  4. It returns the requests in all areas that now reach a backend without the policy's guards. The evaluator closes them.
 //
-// TCP and TLS routes are simpler, and take the first three steps in streams.go.
+// TCP and TLS routes are simpler, and take the first three steps in streams.go. unmatched.go covers a typo in the policy itself.
 //
 // In this package, a parent is a Host, Gateway, ListenerSet or listener: a target whose policies apply to all of its routes.
 package losttarget
@@ -51,6 +51,8 @@ type Round struct {
 
 	// bySource caches generatedPolicies.
 	bySource map[snapshot.Ref][]*ir.RoutePolicy
+	// selections caches selectionOf.
+	selections map[snapshot.Ref]*selection
 }
 
 // Tracker finds lost targets. Each update starts again from the baseline, so a round that is not served leaves no trace. The zero
@@ -86,7 +88,7 @@ func (t *Tracker) Update(in *Round) (closing []access.Widening) {
 			closing = append(closing, t.unguardedRequests(in, l, policy)...)
 		}
 		// Many routes come and go under one policy, so a deleted one is recorded only while it closes requests.
-		isDeletedRoute := l.By == byAnnotation && in.existing(b.Target.Object) == nil
+		isDeletedRoute := l.By != byReference && in.existing(b.Target.Object) == nil
 		if isDeletedRoute && t.closed[b] == "" {
 			delete(t.lost, b)
 		}
@@ -130,6 +132,7 @@ func (in *Round) findLost(before *ir.Program) Set {
 			l = new(*l)
 			l.Source = source // 0.6.0 did not store it.
 		}
+		l = in.withAwaited(l)
 		if in.isBound(l) {
 			lost.add(l, p.remainingAreas(l))
 		}

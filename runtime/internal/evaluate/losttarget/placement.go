@@ -59,7 +59,7 @@ func (p *placement) addRoute(r *ir.Route, parents []target) {
 func (p *placement) remainingAreas(l *record) (areas []lostArea) {
 	for _, a := range l.Areas {
 		if a.IsStream() {
-			if p.isLostStream(l.Target) {
+			if l.Awaits != nil || p.isLostStream(l.Target) {
 				areas = append(areas, a)
 			}
 			continue
@@ -94,6 +94,9 @@ func (p *placement) leftByOwnEdit(t target, route snapshot.Ref) bool {
 
 // isLost reports whether the requests that a route had under a parent have lost the policy, and have not just moved with it.
 func (p *placement) isLost(l *record, parent target, route snapshot.Ref) bool {
+	if l.Awaits != nil {
+		return true
+	}
 	if isParent(l.Target.Object) {
 		return !p.parents[l.Target] || p.isLeftBehind(l, route)
 	}

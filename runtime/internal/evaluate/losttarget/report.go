@@ -15,7 +15,8 @@ import (
 )
 
 var codeLostTarget = snapshot.Notice.Code("CH-PROOF-017", "Requests of a RoutePolicy's lost target are closed",
-	"A target of a RoutePolicy with guards was deleted, renamed or detached. Its requests would reach a backend through another route or host without those guards, so they get status 503. The connections of a TCP or TLS route are closed. "+
+	"A target of a RoutePolicy with guards was deleted, renamed or detached, or an edit replaced it with a reference or selector that has no match. "+
+		"Its requests would reach a backend through another route or host without those guards, so they get status 503. The connections of a TCP or TLS route are closed. "+
 		"If a Wasm module generates the RoutePolicy, as from a SecurityPolicy, remove the target from that object. The "+
 		"requests get 503 until the object translates without errors.",
 	"Restore or correct the target. If its protection is no longer wanted, remove the target from the policy, or delete the policy.")
@@ -48,6 +49,9 @@ func (t *Tracker) Report(given *snapshot.Snapshot, result *translators.Result) (
 }
 
 func (in *Round) describe(l *record) (problem, help string) {
+	if l.Awaits != nil {
+		return "is no longer a target, and the new entry " + l.Awaits[0] + " has no match", "correct or remove that entry of spec.targetRefs or spec.targetSelectors"
+	}
 	name := l.Target.Object.String()
 	problem = "is no longer attached to all the routes or hosts that it had"
 	help = "correct " + name + " or the objects that it refers to"
@@ -63,7 +67,7 @@ func (in *Round) describe(l *record) (problem, help string) {
 	case byAnnotation:
 		help += "; to open the requests, delete the policy, or apply " + name + " without the annotation " + v1alpha1.AnnotationRoutePolicies
 	default:
-		help += ", or delete the route"
+		help += "; to open the requests, apply " + name + " without the selected labels, or change spec.targetSelectors"
 	}
 	return problem, help
 }

@@ -27,11 +27,16 @@ func (in *Round) newlyLostStreams(before *ir.Program) (lost Set) {
 			continue
 		}
 		for _, c := range l.Chains {
-			if !isGuardedStream(c) || keepsTargets(now, c) {
+			if !isGuardedStream(c) {
+				continue
+			}
+			isRetargeted := func(f *ir.Feature) bool { return slices.ContainsFunc(f.Origins, in.addsUnmatched) }
+			if keepsTargets(now, c) && !slices.ContainsFunc(c.TCP.Features, isRetargeted) {
 				continue
 			}
 			for _, r := range in.streamBindings(l, c) {
-				if !in.isBound(r) || !in.isLostStream(r.Target) {
+				isLost := r.Awaits != nil || in.isLostStream(r.Target)
+				if !isLost || !in.isBound(r) {
 					continue
 				}
 				if lost == nil {
