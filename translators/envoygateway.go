@@ -32,7 +32,7 @@ func (x *compilation) envoyGatewayNamespaces(kind snapshot.GroupKind) []string {
 	return nil
 }
 
-// attachUnappliedGuards attaches closed policies for the ClientTrafficPolicies and EnvoyExtensionPolicies that the program lacks.
+// attachUnappliedGuards attaches closed policies for the ClientTrafficPolicies, extensions and patches that the program lacks.
 // It takes them from the input, so that neither a failed translation nor a denial opens their routes.
 func (c *Compiler) attachUnappliedGuards(x *compilation) {
 	front, ok := c.byKind[v1alpha1.KindRoutePolicy].(clientChecker)
@@ -40,7 +40,7 @@ func (c *Compiler) attachUnappliedGuards(x *compilation) {
 		return
 	}
 	var policies []*snapshot.Object
-	for _, kind := range []snapshot.GroupKind{api.KindClientTrafficPolicy, api.KindEnvoyExtensionPolicy} {
+	for _, kind := range []snapshot.GroupKind{api.KindClientTrafficPolicy, api.KindEnvoyExtensionPolicy, api.KindEnvoyPatchPolicy} {
 		namespaces := x.envoyGatewayNamespaces(kind)
 		for o := range x.Snapshot.List(kind) {
 			if slices.Contains(namespaces, "*") || slices.Contains(namespaces, targets.SourceNamespace(o)) {

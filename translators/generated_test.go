@@ -316,7 +316,7 @@ func TestWithheldObjectGetsNoWarningAboutAddressLists(t *testing.T) {
 		o := guardOf(t, "p", "m")
 		o.Annotations = map[string]string{"chancery.dev/allow-ips": "office"}
 		o.Withheld = withheld
-		if got := warnAboutIgnoredLists(o, &ir.Fragments{}).Diagnostics; len(got) != want {
+		if got := checkIgnoredLists(o, &ir.Fragments{}).Diagnostics; len(got) != want {
 			t.Errorf("withheld is %t: got %v, want %d warnings", withheld, got, want)
 		}
 	}

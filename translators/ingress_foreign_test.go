@@ -86,7 +86,7 @@ func TestForeignAnnotationsCloseOnlyTheirScope(t *testing.T) {
 		"master":              {f5Controller, onIngress("nginx.org/mergeable-ingress-type: master, nginx.com/jwt-key: k"), "503", "503"},
 		"master, setting":     {f5Controller, onIngress("nginx.org/mergeable-ingress-type: master"), web, next},
 		"another controller":  {"k8s.io/ingress-nginx", onIngress(options + ": mtls, nginx.com/jwt-key: k"), web, next},
-		"own class":           {kongController, manifestOf("Ingress", "admin, annotations: {"+plugins+": keys}", ingressRule("chancery", "a.test", "/admin", "web")), web, next},
+		"own class":           {kongController, manifestOf("Ingress", "admin, annotations: {"+plugins+": keys}", ingressRule("chancery", "a.test", "/admin", "web")), "503", next},
 	} {
 		t.Run(name, func(t *testing.T) {
 			expectRoutes(t, compileAdoptedClass(t, c.controller, c.input), "a.test/admin => "+c.admin, "a.test/ => "+c.rest)
@@ -94,17 +94,17 @@ func TestForeignAnnotationsCloseOnlyTheirScope(t *testing.T) {
 	}
 }
 
-func TestAWSIngressWithoutSchemeGetsAWarning(t *testing.T) {
+func TestAWSIngressWithoutSchemeIsClosed(t *testing.T) {
 	t.Parallel()
 	r := compileAdoptedClass(t, "ingress.k8s.aws/alb", annotatedIngress(ignoring+albPrefix+"scheme", "/admin", "web"))
-	expectRoutes(t, r, "a.test/admin => web.app:80", "a.test/ => next.app:80")
-	expectDiagnostics(t, r, "warning CH-INGRESS-011 wide metadata.annotations")
+	expectRoutes(t, r, "a.test/admin => web.app:80", "a.test/ => 503")
+	expectDiagnostics(t, r, "error CH-ATTACH-750 wide metadata.annotations")
 
 	r = compileAdoptedClass(t, "ingress.k8s.aws/alb", annotatedIngress(albPrefix+"scheme: internal", "/admin", "web"))
 	expectRoutes(t, r, "a.test/admin => 503")
 }
 
-func TestOtherProductsGuardsWarnAndCloseNothing(t *testing.T) {
+func TestGuardThatTheControllerNeverReadOnlyWarns(t *testing.T) {
 	t.Parallel()
 	const openShift, apisix = "haproxy.router.openshift.io/", "k8s.apisix.apache.org/"
 	for _, c := range []struct {
@@ -128,7 +128,7 @@ func TestOtherProductsGuardsWarnAndCloseNothing(t *testing.T) {
 			var warnings, objects []string
 			if c.warns {
 				warnings = []string{"warning CH-ATTACH-023 api metadata.annotations." + c.key, "warning CH-ATTACH-023 admin metadata.annotations." + c.key}
-				objects = []string{"api", "route"}
+				objects = []string{"api"} // No controller reads it from a Service.
 			}
 			services := servicesNamed(annotated("api")) + servicesNamed(annotated("unused"))
 			r := compileAdoptedClass(t, "example.com/old", services+annotatedIngress(annotation, "/admin", "api"))
@@ -136,7 +136,7 @@ func TestOtherProductsGuardsWarnAndCloseNothing(t *testing.T) {
 			expectDiagnostics(t, r, warnings...)
 
 			input := gatewayBase + gatewayWith("{name: http, port: 8081, protocol: HTTP}", "") + services +
-				routeOf("HTTPRoute", annotated("route"), "rules: [{backendRefs: [{name: api, port: 80}]}]")
+				routeOf("HTTPRoute", "route", "rules: [{backendRefs: [{name: api, port: 80}]}]")
 			if got := migrationFindings(t, emissary.Options{}, input, "CH-ATTACH-023"); !slices.Equal(got, objects) {
 				t.Errorf("Gateway API: got warnings about %v, want %v", got, objects)
 			}

@@ -48,7 +48,6 @@ func TestUnappliedPoliciesNameTheOpenRoutes(t *testing.T) {
 			"targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: a}], ipAllow: [192.0.2.0/24]"), "", false},
 		{policy("gateway.envoyproxy.io/v1alpha1", "SecurityPolicy", "app", "targetRefs: [{kind: HTTPRoute, name: a}], basicAuth: {}") +
 			policy("chancery.dev/v1alpha1", "RoutePolicy", "app", "targetRefs: [{group: gateway.networking.k8s.io, kind: Gateway, name: public}], ipDeny: [192.0.2.1]"), "", false}, // closed
-		{servicesNamed("api, annotations: {konghq.com/plugins: keys}") + manifestOf("Ingress", "moved, annotations: {kubernetes.io/ingress.class: ambassador}", ingressRule("ambassador", "m.test", "/", "api")), "Ingress/app/moved", false},
 		{istio("istio-system", ""), both, true},
 		{istio("istio-system", "targetRefs: [{kind: GatewayClass, name: chancery}]"), both, true},
 		{istio("app", "selector: {matchLabels: {istio: ingressgateway}}"), both, true},
@@ -56,7 +55,6 @@ func TestUnappliedPoliciesNameTheOpenRoutes(t *testing.T) {
 		{istio("app", "targetRefs: [{kind: Gateway, name: public}]"), "", false}, // closed
 		{istio("istio-system", "action: AUDIT"), "", false},
 		{policy("gateway.envoyproxy.io/v1alpha1", "SecurityPolicy", "other", "targetSelectors: [{kind: HTTPRoute, namespaces: {from: All}}], jwt: {}"), a, true},
-		{routeOf("HTTPRoute", "k, annotations: {konghq.com/plugins: keys}", "rules: [{"+forwardToWeb+"}]"), "HTTPRoute/app/k", false},
 		{policy("configuration.konghq.com/v1", "KongClusterPlugin", "app", ""), shop, false},
 		{manifestOf("IngressClass", "old", "parameters: {kind: IngressClassParams, name: p}"), shop, false},
 		{sibling(traefikPrefix + "router.tls.options: mtls"), shop, false},

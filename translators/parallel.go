@@ -47,5 +47,5 @@ func (c *Compiler) translate(s *snapshot.Snapshot, t *translationTask) {
 		t.fragments, plain = plain(), nil
 	}
 	t.fragments = withDefaultTimeout(t.o, t.fragments, plain)
-	t.fragments = warnAboutIgnoredLists(t.o, t.fragments)
+	t.fragments = checkIgnoredLists(t.o, t.fragments)
 }

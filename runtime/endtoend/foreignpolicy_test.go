@@ -110,9 +110,9 @@ func TestReplacementOfAForeignGuard(t *testing.T) {
 	for _, c := range []struct{ foreign, binding, guard, want, warning string }{
 		{foreignLogin, onEdge, blockList, "503", ""},
 		{foreignLogin, byLabel, blockList, "503", ""},
-		{foreignLogin, onAdmin, blockList, "p.ipDeny", "without authentication"},
+		{foreignLogin, onAdmin, blockList, "503", ""},
 		{foreignLogin, onEdge, "authorization: {deny: [{addresses: [203.0.113.0/24]}]}", "503", ""},
-		{foreignLogin, onAdmin, "authorization: {deny: [{addresses: [203.0.113.0/24]}]}", "p.authorization", "without authentication"},
+		{foreignLogin, onAdmin, "authorization: {deny: [{addresses: [203.0.113.0/24]}]}", "503", ""},
 		{foreignLogin, onAdmin, "authorization: {allow: [{addresses: [192.0.2.0/24]}]}", "p.authorization", "without authentication"},
 		{foreignLogin, onAdmin, officeOnly, "p.ipAllow", "without authentication"},
 		{foreignLogin, onEdge, officeOnly, "p.ipAllow", "without authentication"},

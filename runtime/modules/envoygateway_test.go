@@ -42,6 +42,10 @@ func policyFor(kind, name, target, fields string) string {
 	return inShop(apiVersion, kind, name, "targetRefs: [{group: gateway.networking.k8s.io, kind: "+ref+"}], "+fields)
 }
 
+func patch(name, kind string) string {
+	return inShop("gateway.envoyproxy.io/v1alpha1", "EnvoyPatchPolicy", name, "type: JSONPatch, targetRef: {group: gateway.networking.k8s.io, kind: "+kind+", name: edge}")
+}
+
 func edgeGateway(class, fields string) string {
 	return gatewayAPIObject("Gateway", "edge", "gatewayClassName: "+class+", listeners: [{name: http, port: 80, protocol: HTTP}, "+
 		"{name: https, port: 443, protocol: HTTPS, tls: {certificateRefs: [{name: cert}]}}, {name: db, port: 5432, protocol: TCP}], "+fields)
@@ -187,7 +191,9 @@ func TestEnvoyGatewayGuardsAreAppliedOrClose(t *testing.T) {
 		{"extension of the Gateway", policyFor("EnvoyExtensionPolicy", "e", "Gateway/edge", lua), "[http/ http/office https/ https/office] [// 307 _] [ATTACH-020]"},
 		{"extension replaced by hand", extension + policyFor("RoutePolicy", "r", "HTTPRoute/office", "externalAuth: {http: {url: 'http://web'}}"), unchanged},
 		{"harmless extension", policyFor("EnvoyExtensionPolicy", "harmless", "Gateway/edge", lua), unchanged},
-		{"patch", policyFor("EnvoyPatchPolicy", "p", "Gateway/edge", ""), "[] [// 307 _] [EXTEND-002]"},
+		{"patch", patch("p", "Gateway"), "[http/ http/office https/ https/office] [// 307 _] [ATTACH-020]"},
+		{"harmless patch", patch("harmless", "Gateway"), unchanged},
+		{"patch of a class", patch("p", "GatewayClass"), "[] [// 307 _] [EXTEND-002]"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := site.Derive(parse(t, c.objects), nil, nil)

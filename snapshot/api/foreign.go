@@ -13,7 +13,13 @@ var (
 var (
 	KindClientTrafficPolicy  = snapshot.GroupKind{Group: KindSecurityPolicy.Group, Kind: "ClientTrafficPolicy"}
 	KindEnvoyExtensionPolicy = snapshot.GroupKind{Group: KindSecurityPolicy.Group, Kind: "EnvoyExtensionPolicy"}
+	KindEnvoyPatchPolicy     = snapshot.GroupKind{Group: KindSecurityPolicy.Group, Kind: "EnvoyPatchPolicy"}
 )
+
+// IsEnvoyExtension reports whether the kind is a policy of Envoy Gateway that can add any filter, and so any guard.
+func IsEnvoyExtension(k snapshot.GroupKind) bool {
+	return k == KindEnvoyExtensionPolicy || k == KindEnvoyPatchPolicy
+}
 
 // IsForeignPolicy reports whether the kind is a policy of Envoy Gateway, kgateway or Istio that can guard a route.
 func IsForeignPolicy(k snapshot.GroupKind) bool {

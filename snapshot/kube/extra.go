@@ -141,8 +141,7 @@ func (s *Source) discoverExtraKinds(ctx context.Context, g metav1.APIGroup, want
 
 // mayGuardForEnvoyGateway reports whether a label selector that hides objects of the kind could open their routes.
 func mayGuardForEnvoyGateway(k snapshot.GroupKind) bool {
-	isPatch := k.Group == api.KindSecurityPolicy.Group && k.Kind == "EnvoyPatchPolicy"
-	return isPatch || k == api.KindClientTrafficPolicy || k == api.KindEnvoyExtensionPolicy
+	return k == api.KindClientTrafficPolicy || api.IsEnvoyExtension(k)
 }
 
 func hasGroup(kinds map[schema.GroupKind]bool, group string) bool {

@@ -13,7 +13,6 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/destination"
 	"github.com/chancery-gateway/chancery/translators/emissary"
-	"github.com/chancery-gateway/chancery/translators/internal/annotations"
 	"github.com/chancery-gateway/chancery/translators/internal/clustername"
 	"github.com/chancery-gateway/chancery/translators/internal/serviceport"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -40,7 +39,7 @@ func (t *translation) backend(gateway *snapshot.Object, path string, ref *gw.Bac
 	if service == nil {
 		return ""
 	}
-	t.out.Diagnostics = append(t.out.Diagnostics, annotations.Warnings(service)...)
+	t.checkAnnotations(service, path)
 	b := t.connection(gateway, path, to, service, ref.Port, proto)
 	if b == nil {
 		return ""

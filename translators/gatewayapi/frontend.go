@@ -17,7 +17,6 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators/emissary"
-	"github.com/chancery-gateway/chancery/translators/internal/annotations"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -108,7 +107,7 @@ func (f *FrontEnd) LowerWith(o *snapshot.Object, v *snapshot.View, extensions Ex
 		return nil
 	}
 	if owned {
-		t.out.Diagnostics = append(t.out.Diagnostics, annotations.Warnings(o)...)
+		t.checkAnnotations(o, "")
 	}
 	f.emissary.ApplyRouteDefaults(o, t.out, v)
 	return t.out

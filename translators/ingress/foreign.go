@@ -11,6 +11,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/internal/annotations"
+	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // This file closes the paths that the annotations of controllers other than ingress-nginx guard.
@@ -53,12 +54,39 @@ func (l *translation) checkForeignAnnotation(key string) {
 		l.fail(codeGuard, path, fmt.Sprintf("annotation %s can restrict access and is not supported; the paths of this Ingress return 503", key), annotations.IgnoreHelp)
 	case scope == annotations.Setting:
 		l.warn(codeAnnotation, path, fmt.Sprintf("annotation %s is not applied", key), "if the Ingress works without it, list its key in the annotation "+annotations.IgnoreKey)
-	case annotations.Classify(l.o, key, annotations.AnyController).Restricts() && !l.claims.annotation(l.o, key):
+	case !annotations.IsGuard(l.o, key), l.claims.annotation(l.o, key):
+	case l.adoptedFrom != "" && annotations.Classify(l.o, key, annotations.AnyController).Restricts():
 		// Charts often have annotations for several controllers, so this one may never have had an effect.
 		l.warn(codeAnnotation, path, fmt.Sprintf("annotation %s is for the controller of another class, so it does not restrict access to this Ingress", key), annotations.IgnoreHelp)
-	case annotations.IsGuard(l.o, key) && !l.claims.annotation(l.o, key):
-		l.out.Diagnostics = append(l.out.Diagnostics, annotations.Warning(l.o, key))
+	default:
+		l.site().Check(l.o, key, "")
 	}
+}
+
+// site is for the guard annotations that a guard of the route can replace.
+func (l *translation) site() annotations.Site {
+	if l.adoptedFrom != "" {
+		return annotations.Site{Target: l.o, Out: l.out, Controllers: []string{l.adoptedFrom}}
+	}
+	return annotations.Site{Target: l.o, Out: l.out, IsOwn: !l.hasAssumedClass()}
+}
+
+// hasAssumedClass reports whether the Ingress is served only because a command assumes an IngressClass.
+func (l *translation) hasAssumedClass() bool {
+	if strings.EqualFold(l.o.Annotations[classAnnotation], annotatedClass) {
+		return false
+	}
+	if name := ClassOf(l.o); name != "" {
+		class := l.v.Get(KindClass, "", name)
+		return class != nil && class.Assumed
+	}
+	for class := range l.v.List(KindClass) {
+		takesClassless := class.Annotations[defaultAnnotation] == "true" || class.Annotations[classlessAnnotation] == "true"
+		if takesClassless && !class.Assumed {
+			return false
+		}
+	}
+	return true
 }
 
 // backendClosed reports whether an annotation of the backend's Service guards it.
@@ -74,7 +102,7 @@ func (l *translation) backendClosed(b *networking.IngressBackend, path string) (
 		switch l.foreignScope(service, key) {
 		case annotations.Unrelated:
 			if annotations.IsGuard(service, key) {
-				l.out.Diagnostics = append(l.out.Diagnostics, annotations.Warning(service, key))
+				l.site().Check(service, key, path)
 			}
 		case annotations.Backend:
 			closed = true
@@ -119,14 +147,14 @@ func (l *translation) foreignHostClosed(host, path string) bool {
 	return false
 }
 
-// checkDefaultScheme warns about a restriction that needs no annotation: an AWS load balancer is internal by default. It closes
-// nothing, because the class' parameters or the controller's flags can change that default.
+// checkDefaultScheme closes the Ingress for a restriction that needs no annotation: an AWS load balancer is internal by default.
 func (l *translation) checkDefaultScheme() {
 	const key = "alb.ingress.kubernetes.io/scheme"
 	isAWS := l.adoptedFrom == "alb" || strings.HasSuffix(l.adoptedFrom, "/alb")
 	if !isAWS || l.closed || l.o.Annotations[key] != "" || annotations.IsIgnored(l.o, key) {
 		return
 	}
-	l.warn(codeAnnotation, "metadata.annotations", "without annotation "+key+", an AWS load balancer is internal by default, but this Ingress stays open to all clients of Chancery",
-		"set it to internet-facing, or guard the Ingress with a RoutePolicy and list the key in the annotation "+annotations.IgnoreKey)
+	annotations.Close(l.o, l.out, ir.GuardAnnotation{Strength: ir.AllowList, Field: "metadata.annotations",
+		Problem: "without annotation " + key + ", an AWS load balancer is internal",
+		Help:    "if the Ingress is public, set that annotation to internet-facing; otherwise " + annotations.ReplaceHelp})
 }

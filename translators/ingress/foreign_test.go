@@ -25,7 +25,7 @@ func TestGuardsOfAdoptedClasses(t *testing.T) {
 	for _, c := range []struct{ name, class, annotations, other, routes, codes string }{
 		{"guard of the host", "traefik", "", peer("traefik.ingress.kubernetes.io/router.tls.options: mtls"), closed, "CH-INGRESS-010"},
 		{"guard of another path", "traefik", "", peer("traefik.ingress.kubernetes.io/router.middlewares: auth"), open, ""},
-		{"guard of a Service in Chancery's class", "chancery", "", service("konghq.com/plugins: jwt"), open, "CH-ATTACH-023"},
+		{"another controller's guard of a Service", "traefik", "", service("konghq.com/plugins: jwt"), open, "CH-ATTACH-023"},
 		{"ignored guard", "traefik", "traefik.ingress.kubernetes.io/router.middlewares: auth, " + ignore + "traefik.ingress.kubernetes.io/router.middlewares", "", open, ""},
 		{"ignored scheme", "alb", ignore + "alb.ingress.kubernetes.io/scheme", "", open, ""},
 		{"guard without a scheme", "alb", "alb.ingress.kubernetes.io/auth-type: oidc", "", closed, "CH-INGRESS-010"},

@@ -99,7 +99,9 @@ func (l *translation) checkAnnotations() {
 	l.canary = hasEffect(l.o, marksCanary)
 	for _, key := range slices.Sorted(maps.Keys(l.o.Annotations)) {
 		effect := classify(l.o, key)
-		if effect == harmless || l.foreignScope(l.o, key).Restricts() { // HAProxy shares nginxLegacyPrefix
+		// HAProxy shares nginxLegacyPrefix.
+		isOnlyForHAProxy := effect == ignored && l.adoptedFrom == "" && annotations.Classify(l.o, key, annotations.AnyController).Restricts()
+		if effect == harmless || isOnlyForHAProxy || l.foreignScope(l.o, key).Restricts() {
 			l.checkForeignAnnotation(key)
 			continue
 		}

@@ -43,7 +43,31 @@ type RoutePolicy struct {
 	Namespaces []string
 	// Platform means that the policy may select routes of other namespaces.
 	Platform bool
+	// Annotation is set if the policy is Closed and stands for an annotation. Origin is then the target.
+	Annotation *GuardAnnotation
 }
+
+// GuardAnnotation is an annotation that can restrict access, and that Chancery does not apply.
+type GuardAnnotation struct {
+	// Key is "" if the absence of an annotation restricts access.
+	Key string
+	// Strength is the weakest guard that replaces it.
+	Strength GuardStrength
+	// Parts, if not nil, limits it to some parts of the target, such as "spec.rules[0]" or "spec.rules[0].http.paths[1]".
+	Parts map[string]bool
+	// Field, Problem and Help are for the diagnostic about the target.
+	Field, Problem, Help string
+}
+
+// GuardStrength is a kind of guard. Each one can replace the earlier ones.
+type GuardStrength uint8
+
+// The strengths.
+const (
+	DenyList GuardStrength = iota
+	AllowList
+	Login
+)
 
 // Restricts reports whether the policy can reject requests.
 func (p *RoutePolicy) Restricts() bool { return p.Closed || len(p.Guards) > 0 }

@@ -39,7 +39,7 @@ func foreignGuards(o *snapshot.Object) (guards []ir.PolicyGuard) {
 	return guards
 }
 
-// isForeignGuard reports whether a field of a SecurityPolicy, EnvoyExtensionPolicy or TrafficPolicy can reject a request.
+// isForeignGuard reports whether a field of another gateway's policy can reject a request.
 func isForeignGuard(kind snapshot.GroupKind, name string, value any) bool {
 	fields, _ := value.(map[string]any)
 	hasActions := name == "authorization" || name == "acl"
@@ -49,10 +49,10 @@ func isForeignGuard(kind snapshot.GroupKind, name string, value any) bool {
 	if hasActions && allowsEveryRequest(fields) {
 		return false
 	}
-	if list, isList := value.([]any); isList && len(list) == 0 && kind == api.KindEnvoyExtensionPolicy {
+	if list, isList := value.([]any); isList && len(list) == 0 && api.IsEnvoyExtension(kind) {
 		return false
 	}
-	if kind == api.KindSecurityPolicy || kind == api.KindEnvoyExtensionPolicy {
+	if kind == api.KindSecurityPolicy || api.IsEnvoyExtension(kind) {
 		return !slices.Contains(securityPolicySettings, name)
 	}
 	isDisabled := fields["disable"] != nil || fields["enablement"] == "DisableAll"

@@ -361,10 +361,6 @@ func TestRoutesThatStayOpenAreReported(t *testing.T) {
 			ingressTo("web", "old", "/") + object("configuration.konghq.com/v1", "KongClusterPlugin", "p, annotations: {kubernetes.io/ingress.class: old}", "plugin: key-auth"),
 			"",
 		},
-		{
-			"annotation of a class that is not adopted",
-			ownClass + ingressTo("web, annotations: {traefik.ingress.kubernetes.io/router.tls.options: mtls}", "own", "/"), "",
-		},
 	})
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// UnappliedGuards returns closed attachments for EnvoyExtensionPolicies, and for the guards of ClientTrafficPolicies that the
+// UnappliedGuards returns closed attachments for extensions and patches, and for the guards of ClientTrafficPolicies that the
 // listeners of the program lack. The compiler decides which routes they close.
 func (f *FrontEnd) UnappliedGuards(policies []*snapshot.Object, s *snapshot.Snapshot, p *ir.Program) map[snapshot.Ref]*ir.Fragments {
 	if len(policies) == 0 {
@@ -24,7 +24,7 @@ func (f *FrontEnd) UnappliedGuards(policies []*snapshot.Object, s *snapshot.Snap
 	v := snapshot.NewView(s)
 	out, byTarget := map[snapshot.Ref]*ir.Fragments{}, clientPolicies{}
 	for _, o := range slices.SortedFunc(slices.Values(policies), byPrecedence) {
-		if o.GroupKind() == api.KindEnvoyExtensionPolicy {
+		if api.IsEnvoyExtension(o.GroupKind()) {
 			out[o.Ref] = f.foreignPolicy(o, v)
 			continue
 		}

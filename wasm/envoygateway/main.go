@@ -29,7 +29,7 @@ var settings struct {
 	Issuers map[string]issuerEndpoints `json:"issuers"`
 	// ClientIDs has keys of the form NAMESPACE/SECRET.
 	ClientIDs map[string]string `json:"clientIds"`
-	// HarmlessExtensions lists the EnvoyExtensionPolicies that limit no access, as NAMESPACE/NAME.
+	// HarmlessExtensions lists the EnvoyExtensionPolicies and EnvoyPatchPolicies that limit no access, as NAMESPACE/NAME.
 	HarmlessExtensions []string `json:"harmlessExtensions"`
 }
 
@@ -61,10 +61,8 @@ func translate(in *sdk.Input, out *sdk.Output) error {
 		lowerBackends(in, out)
 	case in.Unit == kindClientPolicy:
 		lowerClients(in, out)
-	case in.Unit == kindExtensionPolicy:
+	case in.Unit == kindExtensionPolicy, in.Unit == kindPatchPolicy:
 		lowerExtensions(in, out)
-	case in.Unit == kindPatchPolicy:
-		warnAboutPatches(in, out)
 	case in.Unit == kindSecurityPolicy:
 		lower(in, out, (*translation).security)
 	case in.Unit == kindTrafficPolicy:

@@ -329,7 +329,7 @@ envoyGateway:
   issuers: {}
   # The client ID for an oidc.clientIDRef that Chancery cannot read: {NAMESPACE/SECRET: ID}.
   clientIds: {}
-  # The EnvoyExtensionPolicies that limit no access, as NAMESPACE/NAME. Any other one closes its routes.
+  # The EnvoyExtensionPolicies and EnvoyPatchPolicies that limit no access, as NAMESPACE/NAME. Any other one closes its routes.
   harmlessExtensions: []
 
 # The Module resource "ambassador". Every key except "enabled" goes into spec.config. It is not created if one is already in use.

@@ -117,6 +117,7 @@ func (t *translation) checkClaims() ([]*ir.RouteFragment, []snapshot.Diagnostic)
 		Path:       func(field string) bool { return t.rematched[field] },
 		Failed:     len(t.failed) > 0,
 	})
+	t.fragments.Attachments = checked.Attachments // They close the routes for the annotations that no module has applied.
 	return checked.Routes, checked.Diagnostics
 }
 
@@ -252,7 +253,13 @@ func (t *translation) finish() {
 		}
 	}
 	f.Diagnostics = append(slices.DeleteFunc(f.Diagnostics, t.isAboutAppliedAnnotation), t.diagnostics...)
+	f.Attachments = slices.DeleteFunc(f.Attachments, t.standsForAppliedAnnotation)
 	t.pruneClusters()
+}
+
+func (t *translation) standsForAppliedAnnotation(a ir.Attachment) bool {
+	guard := a.Policy.Annotation
+	return guard != nil && guard.Parts == nil && slices.Contains(t.applied, guard.Key+"="+t.source.Annotations[guard.Key])
 }
 
 func (t *translation) isAboutAppliedAnnotation(d snapshot.Diagnostic) bool {

@@ -1,4 +1,4 @@
-# An annotation of an adopted class' controller that restricts access closes its paths. An AWS load balancer without a scheme gets a warning.
+# An annotation of an adopted class' controller that restricts access closes its paths. So does the absence of a scheme for AWS.
 {apiVersion: getambassador.io/v3alpha1, kind: Listener, metadata: {name: http, namespace: default}, spec: {port: 8080, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}}}
 ---
 {apiVersion: networking.k8s.io/v1, kind: IngressClass, metadata: {name: kong}, spec: {controller: ingress-controllers.konghq.com/kong}}

@@ -1,5 +1,5 @@
 # A guard of the route replaces another gateway's policy. A rate limit or an optional JWT does not.
-# An address guard in place of a login gets a warning.
+# In place of a login, an allow list gets a warning, and a deny list does not count.
 {apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {name: chancery}, spec: {controllerName: chancery.dev/gateway-controller}}
 ---
 apiVersion: gateway.networking.k8s.io/v1

@@ -1,9 +1,11 @@
 package annotations
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 func TestClassify(t *testing.T) {
@@ -40,23 +42,36 @@ func TestClassify(t *testing.T) {
 	}
 }
 
-func TestWarningsAreForActiveGuards(t *testing.T) {
+func TestGuardAnnotationClosesOrWarns(t *testing.T) {
 	t.Parallel()
-	const allowList = "haproxy.router.openshift.io/ip_whitelist"
+	const (
+		allowList, nginx, alb = "haproxy.router.openshift.io/ip_whitelist", "nginx.ingress.kubernetes.io/", "alb.ingress.kubernetes.io/"
+		closes, warns, passes = "1 0", "0 1", "0 0"
+	)
 	for _, c := range []struct {
-		name        string
-		annotations map[string]string
-		want        int
+		name, controller string
+		annotations      map[string]string
+		want             string
 	}{
-		{"guard of a controller", map[string]string{"konghq.com/methods": "GET"}, 1},
-		{"allow list", map[string]string{allowList: "10.0.0.0/8"}, 1},
-		{"allow list for everyone", map[string]string{allowList: "10.0.0.0/8 0.0.0.0/0"}, 0},
-		{"ignored allow list", map[string]string{allowList: "10.0.0.0/8", IgnoreKey: allowList}, 0},
+		{"guard of a controller", "", map[string]string{"konghq.com/methods": "GET"}, closes},
+		{"allow list", "", map[string]string{allowList: "10.0.0.0/8"}, closes},
+		{"snippet", "", map[string]string{nginx + "configuration-snippet": "deny all;"}, closes},
+		{"allow list for everyone", "", map[string]string{allowList: "10.0.0.0/8 0.0.0.0/0"}, passes},
+		{"ignored allow list", "", map[string]string{allowList: "10.0.0.0/8", IgnoreKey: allowList}, passes},
+		{"rate limit", "", map[string]string{nginx + "limit-rps": "5"}, warns},
+		{"setting of a login", "", map[string]string{nginx + "auth-response-headers": "x-user"}, warns},
+		{"login that is off", "", map[string]string{alb + "auth-type": "none", alb + "auth-idp-oidc": "{}"}, warns},
+		{"certificates that are off", "", map[string]string{nginx + "auth-tls-verify-client": "off", nginx + "auth-tls-secret": "ca"}, warns},
+		{"adopted from its product", "openshift.io/ingress-to-route", map[string]string{allowList: "10.0.0.0/8"}, closes},
+		{"adopted from Kong", "konghq.com/kic-gateway-controller", map[string]string{"konghq.com/plugins": "a"}, closes},
+		{"adopted from another product", "istio.io/gateway-controller", map[string]string{"konghq.com/plugins": "a"}, warns},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			if got := Warnings(&snapshot.Object{Annotations: c.annotations}); len(got) != c.want {
-				t.Errorf("got %v, want %d warnings", got, c.want)
+			site := Site{Target: &snapshot.Object{Annotations: c.annotations}, Out: &ir.Fragments{}, IsOwn: c.controller == "", Controllers: []string{c.controller}}
+			site.CheckAll(site.Target, "")
+			if got := fmt.Sprint(len(site.Out.Attachments), len(site.Out.Diagnostics)); got != c.want {
+				t.Errorf("got %s closures and warnings, want %s", got, c.want)
 			}
 		})
 	}

@@ -1,7 +1,7 @@
 package annotations
 
 // controllers has the annotations that close routes of an adopted class, from each controller's annotation reference. Rate limits are
-// not among them. The further guards of package products only get a warning. docs/reference/other-gateways.md repeats the table.
+// not among them. Package products has further guards. docs/reference/other-gateways.md repeats the table.
 var controllers = []controller{
 	{"traefik", []string{"traefik.ingress.kubernetes.io"}, []guard{
 		{"router.middlewares", Paths, nil},
@@ -38,3 +38,6 @@ var controllers = []controller{
 		{"mutual-authentication", LoadBalancer, verifiesNoClient},
 	}},
 }
+
+// furtherMarkers are parts of both the name and the annotation prefix of the controllers that only package products has.
+var furtherMarkers = []string{"apisix", "openshift"}

@@ -12,7 +12,9 @@ const IgnoreHelp = "replace it with a RoutePolicy if it restricts access, then l
 
 // CodeUnapplied is the code of Warning.
 var CodeUnapplied = snapshot.Notice.Code("CH-ATTACH-023", "Another product's guard annotation is not applied",
-	"A served Ingress or Gateway API object, or its Service, has an annotation with which another product restricts access. Chancery serves the routes without that guard.",
+	"A served Ingress or Gateway API object, or its Service, has an annotation with which another product restricts access. "+
+		"The routes are served, because it is a rate limit or only a setting of a guard, because no controller reads it from this kind, "+
+		"or because the controller of the adopted class never read it. If a command only assumes the class, the gateway may close them (CH-ATTACH-750).",
 	"Replace the guard with a RoutePolicy, then remove the annotation or list its key in the annotation "+IgnoreKey+".")
 
 // IsGuard reports whether any product restricts access with an annotation of the object, unless the object lists it in IgnoreKey.
@@ -22,7 +24,8 @@ func IsGuard(o *snapshot.Object, key string) bool {
 	}
 	prefix, name, _ := strings.Cut(key, "/")
 	isListed := products.Has(prefix, name) && products.Guard.HasAnnotation(prefix, name) && !products.Harmless.HasAnnotation(prefix, name)
-	return isListed && !isTurnedOff(name, o.Annotations[key]) && !IsIgnored(o, key)
+	isNginxSnippet := prefix == "nginx.ingress.kubernetes.io" && strings.HasSuffix(name, "-snippet")
+	return (isListed || isNginxSnippet) && !isTurnedOff(name, o.Annotations[key]) && !IsIgnored(o, key)
 }
 
 func isTurnedOff(name, value string) bool {
@@ -40,14 +43,4 @@ func Warning(o *snapshot.Object, key string) snapshot.Diagnostic {
 	d := o.About(snapshot.Warning, CodeUnapplied, "metadata.annotations."+key, "annotation "+key+" is not applied, so it does not restrict access", IgnoreHelp)
 	d.Detail = key
 	return d
-}
-
-// Warnings returns the Warning for each guard annotation of the object.
-func Warnings(o *snapshot.Object) (warnings []snapshot.Diagnostic) {
-	for key := range o.Annotations {
-		if IsGuard(o, key) {
-			warnings = append(warnings, Warning(o, key))
-		}
-	}
-	return snapshot.SortDiagnostics(warnings)
 }

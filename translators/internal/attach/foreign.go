@@ -17,12 +17,12 @@ var codeForeign = snapshot.Closed.Code("CH-ATTACH-020", "Another gateway's guard
 	"The route is the target of an Envoy Gateway SecurityPolicy, a kgateway TrafficPolicy or an Istio AuthorizationPolicy that limits "+
 		"access. Chancery does not apply those, so the route responds with 503 until a RoutePolicy guards it. "+
 		"A TCP or TLS route closes its connections if the other gateway applies the guard to them. "+
-		"With the Wasm module envoy-gateway, an EnvoyExtensionPolicy or an unapplied guard of a ClientTrafficPolicy causes 503 too.",
-	"Add a RoutePolicy with an equivalent guard to the route, or delete the other gateway's policy. An inherited ipDeny does not replace authentication.")
+		"With the Wasm module envoy-gateway, an EnvoyExtensionPolicy, an EnvoyPatchPolicy or an unapplied guard of a ClientTrafficPolicy causes 503 too.",
+	"Add a RoutePolicy with an equivalent guard to the route, or delete the other gateway's policy. A deny list does not replace authentication.")
 
 func isForeign(p *ir.RoutePolicy) bool {
 	kind := p.Origin.GroupKind()
-	return api.IsForeignPolicy(kind) || kind == api.KindEnvoyExtensionPolicy || isClientPolicy(p)
+	return api.IsForeignPolicy(kind) || api.IsEnvoyExtension(kind) || isClientPolicy(p)
 }
 
 // reportForeign returns an error for the policy and a warning for the route that it closes.
@@ -35,7 +35,7 @@ func (p *pass) reportForeign(policy *ir.RoutePolicy, route snapshot.Ref, effect,
 	} else if policy.Origin.GroupKind() == api.KindSecurityPolicy {
 		help = "The Wasm module envoy-gateway can apply this policy: set the chart value envoyGateway.enabled, and give commands " +
 			"--modules modules/envoy-gateway, also with --cluster. Otherwise: " + help
-	} else if policy.Origin.GroupKind() == api.KindEnvoyExtensionPolicy {
+	} else if api.IsEnvoyExtension(policy.Origin.GroupKind()) {
 		help = fmt.Sprintf(`give the routes a RoutePolicy with an equivalent guard; if the extension limits no access, add {"harmlessExtensions": ["%s/%s"]} `+
 			"to the Wasm module's settings, or to the chart value envoyGateway", targets.SourceNamespace(policy.Origin), policy.Origin.Name)
 	} else if isClientPolicy(policy) {

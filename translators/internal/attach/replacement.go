@@ -14,7 +14,7 @@ import (
 
 var codeDoubtfulReplacement = snapshot.Notice.Code("CH-ATTACH-101", "Another gateway's guard may have no equivalent",
 	"A RoutePolicy's guard replaces another gateway's policy, so the route is served. The guard may not have been meant as the replacement, "+
-		"because the route only inherits it, or because it is an IP list and the other policy requires authentication.",
+		"because the route only inherits it, or because it is an allow list and the other policy requires authentication.",
 	"Give the route an equivalent guard. If the present one is enough, the warning ends when you delete the other gateway's policy.")
 
 // replacement is a guard that takes the place of another gateway's policy.
@@ -38,12 +38,15 @@ func isTranslated(foreign *ir.RoutePolicy, layers []layer) bool {
 	return slices.ContainsFunc(layers, func(l layer) bool { return l.Origin.Parent != nil && l.Origin.Parent.Ref == foreign.Origin.Ref })
 }
 
-// withoutReplaced removes the policies of other gateways that their translation or a RoutePolicy's guard replaces.
+// withoutReplaced removes the policies and annotations of other gateways that their translation or a guard replaces.
 func withoutReplaced(r *ir.Route, layers []layer) []layer {
-	if !slices.ContainsFunc(layers, func(l layer) bool { return isForeign(l.RoutePolicy) }) {
+	if !slices.ContainsFunc(layers, func(l layer) bool { return isForeign(l.RoutePolicy) || l.isAnnotation() }) {
 		return layers
 	}
 	return slices.DeleteFunc(slices.Clone(layers), func(l layer) bool {
+		if l.isAnnotation() {
+			return !l.closesRoute(r, layers)
+		}
 		if !isForeign(l.RoutePolicy) {
 			return false
 		}
@@ -66,8 +69,8 @@ func replacementsOf(foreign layer, layers []layer) (found []replacement) {
 				// With a Wasm module, the other gateway's policies are in use, so an inherited guard was not written to replace them.
 			case !g.Feature.RejectsStrangers() && !g.Feature.OnlyDenies():
 				// A rate limit, an optional JWT or a check of the request's origin leaves the route open to every client.
-			case g.Feature.OnlyDenies() && l.isInherited() && hasForeignLogin(foreign.RoutePolicy):
-				// A block list on the Gateway would otherwise remove the logins of all its routes.
+			case g.Feature.OnlyDenies() && hasForeignLogin(foreign.RoutePolicy) && !targets.IsStandIn(foreign.Origin):
+				// A deny list admits every stranger. For a stand-in, it may replace the rules in addition to a login.
 			case foreign.level > levelListener && route.skips(l, g):
 				// A skipped guard still replaces a policy of the route's parent, because the exemption is deliberate.
 			default:

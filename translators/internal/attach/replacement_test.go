@@ -54,7 +54,7 @@ func TestGuardsThatReplaceAnotherGatewaysPolicy(t *testing.T) {
 		"a rate limit":                     {layers: []layer{login, own(limitGuard)}, closed: true},
 		"a guard of another class":         {layers: []layer{login, own(originGuard)}, closed: true},
 		"such a guard in place of rules":   {layers: []layer{rules, own(originGuard)}, closed: true},
-		"its own deny list":                {layers: []layer{login, own(denyGuard)}, warning: noLogin + "spec.ipDeny" + replaces},
+		"its own deny list":                {layers: []layer{login, own(denyGuard)}, closed: true},
 		"an inherited login":               {layers: []layer{parent(allowGuard, passwordGuard), login}, warning: inherited + "spec.basicAuth" + replaces},
 		"an inherited allow list":          {layers: []layer{parent(allowGuard), login}, warning: noLogin + "spec.ipAllow" + replaces},
 		"an inherited deny list":           {layers: []layer{parent(denyGuard), login}, closed: true},

@@ -32,6 +32,7 @@ func (p *pass) attach(r *ir.Route, allLayers, settings []layer) *attachedRoute {
 	a.useSettings(settings)
 	p.reportReplacements(a)
 	p.reportForeignLayers(a)
+	a.diagnostics = append(a.diagnostics, reportAnnotations(a.layers, "respond with 503")...)
 	p.checkCredentials(a)
 	p.checkAllowLists(a)
 	p.checkLogins(a)

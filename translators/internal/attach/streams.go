@@ -37,7 +37,7 @@ func (p *pass) listenerLayers(c *ir.FilterChain) []layer {
 }
 
 func (p *pass) guardStream(l *ir.Listener, c *ir.FilterChain) *ir.FilterChain {
-	ofListener := p.listenerLayers(c)
+	ofListener := slices.Clip(slices.Concat(p.parentAnnotations(c), p.listenerLayers(c)))
 	var lists []*ir.Feature
 	// Weighted TCPMappings share a chain, and a client can reconnect until it reaches any of them.
 	for _, route := range c.RouteOrigins(l) {
@@ -65,6 +65,10 @@ func (p *pass) guardStream(l *ir.Listener, c *ir.FilterChain) *ir.FilterChain {
 // addressLists returns the IP lists of a stream route. It returns false if the route has a guard that cannot be applied.
 func (p *pass) addressLists(route snapshot.Ref, inherited []layer, udp bool) (lists []*ir.Feature, ok bool) {
 	a := attachedRoute{layers: p.layers(&ir.Route{Origins: []ir.Origin{route}}, inherited)}
+	if found := reportAnnotations(a.layers, "close their connections"); found != nil {
+		p.result.Diagnostics = append(p.result.Diagnostics, found...)
+		return nil, false
+	}
 	for _, l := range a.layers {
 		if isForeign(l.RoutePolicy) {
 			continue
@@ -113,7 +117,7 @@ func (p *pass) reportOpenStream(c *ir.FilterChain, route snapshot.Ref, lists []*
 		covers := func(f *ir.Feature) bool {
 			return len(f.Addresses.Allow) > 0 || slices.Contains(f.Origins, l.Origin.Ref)
 		}
-		if isForeign(l.RoutePolicy) || !targets.LimitsAccess(l.RoutePolicy) || slices.ContainsFunc(lists, covers) {
+		if isForeign(l.RoutePolicy) || l.isAnnotation() || !targets.LimitsAccess(l.RoutePolicy) || slices.ContainsFunc(lists, covers) {
 			continue
 		}
 		if p.isClosedByForeignPolicy(c, route) {

@@ -33,6 +33,20 @@ func IsDefaultBackend(r *ir.Route) bool {
 	return ok && strings.HasPrefix(part, DefaultBackend)
 }
 
+// Part returns the field of a route's rule, Ingress path or default backend, or "" if that is not known.
+func Part(r *ir.Route) string {
+	if r.Rule > 0 {
+		return fmt.Sprintf("spec.rules[%d]", r.Rule-1)
+	}
+	if rule, path, ok := ParseIngressPath(r); ok {
+		return fmt.Sprintf("spec.rules[%d].http.paths[%d]", rule, path)
+	}
+	if IsDefaultBackend(r) {
+		return "spec.defaultBackend"
+	}
+	return ""
+}
+
 func ingressPart(r *ir.Route) (part string, ok bool) {
 	if len(r.Origins) == 0 || r.Origins[0].Kind != "Ingress" {
 		return "", false

@@ -29,6 +29,9 @@ func IsUnusedPolicy(c *snapshot.Code) bool { return c.ID == "CH-ATTACH-013" }
 // IsUnappliedGuard selects another gateway's guard that cannot be applied.
 func IsUnappliedGuard(c *snapshot.Code) bool { return c.ID == "CH-ATTACH-020" }
 
+// IsClosingAnnotation selects a guard annotation that closes its routes until a RoutePolicy replaces it.
+func IsClosingAnnotation(c *snapshot.Code) bool { return c.ID == "CH-ATTACH-750" }
+
 // IsUnappliedAnnotation selects another product's guard annotation. Detail is its key.
 func IsUnappliedAnnotation(c *snapshot.Code) bool { return c.ID == "CH-ATTACH-023" }
 
@@ -111,6 +114,9 @@ func IsAbsentKind(c *snapshot.Code) bool { return c.ID == "CH-KUBE-006" }
 
 // IsWithoutHost selects a route that matches no Host.
 func IsWithoutHost(c *snapshot.Code) bool { return c.ID == "CH-LINK-001" }
+
+// IsUnconfirmed selects a change beyond --max-withdrawn-percent.
+func IsUnconfirmed(c *snapshot.Code) bool { return c.ID == "CH-RUN-030" }
 
 // IsTenantOverlap selects Tenants that overlap.
 func IsTenantOverlap(c *snapshot.Code) bool { return c.ID == "CH-POLICY-003" }
