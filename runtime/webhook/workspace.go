@@ -69,7 +69,7 @@ func (w *workspace) diagnose(ctx context.Context, live *snapshot.Snapshot, e Edi
 		}
 		diagnostics = append(diagnostics, found...)
 	}
-	r, err := w.evaluate(ctx, live.Derive(put, remove, diagnostics))
+	r, err := w.evaluate(ctx, live.Derive(put, remove, append(diagnostics, e.found...)))
 	if err != nil {
 		return nil, nil, err
 	}

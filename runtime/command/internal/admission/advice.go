@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -25,7 +26,7 @@ func (r *admissionResponse) addAdvice(q *admissionRequest) {
 	case r.Allowed:
 	case q.DryRun && !r.invalid:
 		r.Status.Message += "\n" + orderAdvice
-	case !q.DryRun && q.Operation == "CREATE" && isGuardWithTargets(q.Object):
+	case isNewGuard(q):
 		r.Status.Message += "\n" + unguardedAdvice
 		r.Warnings = slices.DeleteFunc(r.Warnings, func(text string) bool { return slices.Contains(r.closures, text) })
 	}
@@ -69,14 +70,33 @@ func isOfPlatformPolicy(d *snapshot.Diagnostic) bool {
 func isGuardWithTargets(document []byte) bool {
 	o, _ := readVersion(document)
 	spec, _ := o.content["spec"].(map[string]any)
-	has := func(class v1alpha1.FieldClass) bool {
-		names := v1alpha1.FieldNames(class)
-		for name := range spec {
-			if api.DidYouMean(name, names) != "" { // A typo such as "ipAlow" can be the cause of the rejection.
-				return true
-			}
-		}
-		return false
+	var hasTarget, hasGuard bool
+	for name := range spec {
+		class := likelyClass(name)
+		hasTarget = hasTarget || class == v1alpha1.ClassTarget
+		hasGuard = hasGuard || class == v1alpha1.ClassGuard
 	}
-	return o.content["kind"] == v1alpha1.KindRoutePolicy.Kind && has(v1alpha1.ClassTarget) && has(v1alpha1.ClassGuard)
+	for key := range o.Metadata.Annotations {
+		hasGuard = hasGuard || api.MeansAllowLists(key)
+	}
+	response, _ := spec["response"].(map[string]any)
+	blocks := strings.HasPrefix(fmt.Sprint(response["status"]), "4") // such as 403 for /metrics
+	hasGuard = hasGuard || blocks
+	return o.content["kind"] == v1alpha1.KindRoutePolicy.Kind && hasTarget && hasGuard
+}
+
+// likelyClass returns the class of a RoutePolicy's field, which may be a typo such as "ipAlow". Any other name could be a guard.
+func likelyClass(name string) v1alpha1.FieldClass {
+	classes := []v1alpha1.FieldClass{v1alpha1.ClassTarget, v1alpha1.ClassGuard, v1alpha1.ClassExemption, v1alpha1.ClassStrictSetting, v1alpha1.ClassTrafficSetting}
+	for _, class := range classes {
+		if slices.Contains(v1alpha1.FieldNames(class), name) {
+			return class
+		}
+	}
+	for _, class := range classes {
+		if api.DidYouMean(name, v1alpha1.FieldNames(class)) != "" {
+			return class
+		}
+	}
+	return v1alpha1.ClassGuard
 }

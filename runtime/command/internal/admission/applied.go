@@ -29,6 +29,7 @@ func withAppliedNulls(q *admissionRequest) *admissionRequest {
 	applied, _ := readVersion([]byte(manifest))
 	spec, _ := o.Object["spec"].(map[string]any)
 	_, hasDenyList := spec["ipDeny"]
+	sent := string(encode(spec))
 	for _, path := range policy.NullableFields(o.GetKind()) {
 		restoreNull(spec, applied.content["spec"], path)
 	}
@@ -39,6 +40,7 @@ func withAppliedNulls(q *admissionRequest) *admissionRequest {
 		delete(spec, "ipDeny")
 		restored.hasDroppedDenyList = true
 	}
+	restored.hasDroppedNull = string(encode(spec)) != sent
 	text, err := json.Marshal(o.Object)
 	if err != nil { // not expected: o was decoded from JSON
 		return q

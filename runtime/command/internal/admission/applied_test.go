@@ -53,9 +53,9 @@ func TestNewPolicyKeepsItsGuardsDespiteAnEmptyDenyList(t *testing.T) {
 		"only a rate limit":     {"localRateLimit: {requests: 1, unit: Second}, ", "ipDeny: null", false, "spec.ipDeny" + noValue},
 		"only restricted paths": {"restrictedPaths: {prefixes: [/a]}, ", "ipDeny: null", false, "spec.ipDeny" + noValue},
 		"only an optional JWT":  {"jwt: {optional: true}, ", "ipDeny: null", false, "spec.ipDeny" + noValue},
-		"invalid allow list":    {"ipAllow: [x], ", "ipDeny: null", false, "spec.ipAllow"},
-		"allow list of nothing": {"ipAllow: [], ", "ipDeny: null", false, "spec.ipAllow"},
-		"null in the object":    {office + "ipDeny: null, ", "", false, "spec.ipDeny" + noValue},
+		"invalid allow list":    {"ipAllow: [x], ", "ipDeny: null", true, "spec.ipAllow"},
+		"allow list of nothing": {"ipAllow: [], ", "ipDeny: null", true, "spec.ipAllow"},
+		"null in the object":    {office + "ipDeny: null, ", "", true, "spec.ipDeny" + noValue},
 		"empty allow list":      {"ipDeny: [192.0.2.1], ", "ipAllow: null", false, "spec.ipAllow" + noValue},
 		"both lists empty":      {login, "ipAllow: null, ipDeny: null", false, "spec.ipAllow" + noValue},
 		"empty login":           {office, "jwt: null, ipDeny: null", false, "spec.jwt" + noValue},
@@ -71,7 +71,7 @@ func TestNewPolicyKeepsItsGuardsDespiteAnEmptyDenyList(t *testing.T) {
 			}
 			stored := apply("")
 			c.expect(stored, "", x.allowed, x.want)
-			if !x.allowed {
+			if x.want != warning {
 				return
 			}
 			c.store(stored)
@@ -85,19 +85,18 @@ func TestNewPolicyKeepsItsGuardsDespiteAnEmptyDenyList(t *testing.T) {
 func TestRejectionSaysHowToGoOn(t *testing.T) {
 	const target = "targetRefs: [{group: getambassador.io, kind: Mapping, name: m}], "
 	policy := func(spec string) string { return ownObject("RoutePolicy", "namespace: shop", spec) }
+	droppedNull := `annotations: {kubectl.kubernetes.io/last-applied-configuration: '{"spec": {"ipAllow": null}}'}`
 	denied, invalid := mappings.route("name: m, namespace: shop", "/"), policy(target+"ipAllow: [192.0.2.0/33]")
 	for name, x := range map[string]struct {
-		object, old    string
-		dryRun, mutate bool
-		want           string
+		object, old string
+		dryRun      bool
+		want        string
 	}{
 		"dry run of a denied route":    {object: denied, dryRun: true, want: orderAdvice},
 		"denied route":                 {object: denied},
 		"dry run of an invalid guard":  {object: invalid, dryRun: true},
 		"dry run of an invalid Tenant": {object: ownObject("Tenant", "", "owner: o, namespaces: [a], host: a"), dryRun: true},
-		"guard with targetRefs":        {object: invalid, want: unguardedAdvice},
-		"guard with selectors":         {object: policy("targetSelectors: [{kinds: [Mapping]}], ipDeny: [x]"), want: unguardedAdvice},
-		"typo in the mutating webhook": {object: policy(target + "ipAlow: [192.0.2.1]"), mutate: true, want: unguardedAdvice},
+		"dropped null in a guard":      {object: ownObject("RoutePolicy", "namespace: shop, "+droppedNull, target), want: unguardedAdvice},
 		"update of a guard":            {object: invalid, old: policy(target + "ipAllow: [192.0.2.1]")},
 		"guard without targets":        {object: policy("ipDeny: [x]")},
 		"only settings":                {object: policy(target + "timeouts: {request: x}")},
@@ -112,7 +111,7 @@ func TestRejectionSaysHowToGoOn(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			response, _, err := c.reviewer.Review(t.Context(), x.mutate, request)
+			response, _, err := c.reviewer.Review(t.Context(), false, request)
 			if err != nil || !strings.Contains(string(response), `"allowed":false`) {
 				t.Fatalf("got %s, %v; want a rejection", response, err)
 			}

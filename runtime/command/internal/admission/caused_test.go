@@ -138,7 +138,7 @@ func TestWithoutTheAPIServerOnlyInvalidObjectsAreRejected(t *testing.T) {
 	}{
 		"valid":        {route, webhook.Allowed, 0},
 		"not granted":  {strings.Replace(route, "shop.test", "new.test", 1), webhook.Skipped, 1},
-		"invalid":      {httpRoutes.routePolicy("p", "ipAllow: [office]", "r"), webhook.Refused, 0},
+		"invalid":      {httpRoutes.routePolicy("p", "timeouts: {request: soon}", "r"), webhook.Refused, 0},
 		"invalid Rego": {routeRule("deny contains"), webhook.Refused, 0},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -24,7 +24,7 @@ func TestGuardWithListsIsAdmittedWithAWarning(t *testing.T) {
 	const narrow = "package chancery.admission.narrow\ndeny contains \"too wide\" if { some r in input.object.spec.ipAllow; endswith(r, \"/8\") }"
 	c.store(listsPolicy("lists", "office: [192.0.2.0/24], campus: [10.0.0.0/8]", ""), policyWith(fmt.Sprintf("match: {kinds: [RoutePolicy]}, rego: %q", narrow)))
 	c.expect(listsGuard("campus", ""), "", true, "with its named IP lists, the gateway denies the object: too wide")
-	c.expect(listsGuard("office", "ipAllow: [10.0.0.0/8]"), "", false, "too wide")
+	c.expect(listsGuard("office", "ipAllow: [10.0.0.0/8]"), "", true, storedAdvice)
 	if allowed, text := c.review(listsGuard("office", ""), ""); !allowed || strings.Contains(text, "[CH-") {
 		t.Errorf("a narrow list: allowed is %t with %q", allowed, text)
 	}

@@ -39,6 +39,8 @@ type admissionRequest struct {
 	cluster *snapshot.Snapshot
 	// hasDroppedDenyList is set if withAppliedNulls has not restored an empty ipDeny.
 	hasDroppedDenyList bool
+	// hasDroppedNull is set if it has restored a null, which the stored object would lack.
+	hasDroppedNull bool
 }
 
 type admissionResponse struct {

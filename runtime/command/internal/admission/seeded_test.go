@@ -198,7 +198,8 @@ func editAtRandom(t *testing.T, x translators.Extender, objects [][]string, seed
 			after, now := c.denials()
 			for id := range now {
 				definesRoutes := id.object.IsRoute() || id.object.Kind == "App"
-				if !old[id] && definesRoutes && access.Serving(before, id.object) > 0 {
+				isNewGuard := strings.Contains(text, storedAdvice) // Its rejection would leave the route public.
+				if !old[id] && definesRoutes && !isNewGuard && access.Serving(before, id.object) > 0 {
 					t.Fatalf("seed %d: %s is admitted with %q, and adds %+v", seed, edit, text, id)
 				}
 			}
