@@ -4,6 +4,7 @@ import (
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/ed25519"
+	"crypto/elliptic"
 	"crypto/rsa"
 	"crypto/sha256"
 	"crypto/sha512"
@@ -21,10 +22,13 @@ import (
 
 const (
 	annotationSignature = "dev.cosignproject.cosign/signature"
+	annotationPredicate = "dev.sigstore.bundle.predicateType"
 	mediaBundle         = "application/vnd.dev.sigstore.bundle"
 	payloadStatement    = "application/vnd.in-toto+json"
 	predicateSignature  = "https://sigstore.dev/cosign/sign/v1"
 	maxSignatures       = 32
+	// maxReferrers bounds the requests to a registry that lists no annotations, where each referrer can be a signature.
+	maxReferrers = 256
 )
 
 // Signatures are the cosign signatures of an image, with everything that is needed to verify them offline.
@@ -61,7 +65,10 @@ func (i *Image) Signatures() (*Signatures, error) {
 		referrers, err = index.IndexManifest()
 	}
 	if err == nil {
-		for _, d := range referrers.Manifests[:min(len(referrers.Manifests), maxSignatures)] {
+		for _, d := range signatureCandidates(referrers.Manifests) {
+			if len(s.Envelopes) == maxSignatures {
+				break
+			}
 			failed = errors.Join(failed, s.add(r.image(r.byDigest(d.Digest))))
 		}
 	}
@@ -69,6 +76,22 @@ func (i *Image) Signatures() (*Signatures, error) {
 		return nil, errors.Join(failed, err)
 	}
 	return s, nil
+}
+
+// signatureCandidates returns the referrers that are marked as signatures, and then those without a mark. Scanners attach a new
+// attestation with each run, which must not displace a signature.
+func signatureCandidates(referrers []v1.Descriptor) []v1.Descriptor {
+	var marked, unmarked []v1.Descriptor
+	for _, d := range referrers {
+		switch d.Annotations[annotationPredicate] {
+		case predicateSignature:
+			marked = append(marked, d)
+		case "":
+			unmarked = append(unmarked, d)
+		}
+	}
+	candidates := append(marked, unmarked...)
+	return candidates[:min(len(candidates), maxReferrers)]
 }
 
 // add collects the signatures in the result of a pull.
@@ -93,7 +116,7 @@ func (s *Signatures) add(image *Image, err error) error {
 		}
 		if len(simple) > 0 {
 			s.Envelopes = append(s.Envelopes, Envelope{Payload: data, Signatures: []Signature{{simple}}})
-		} else if json.Unmarshal(data, &bundle) == nil {
+		} else if json.Unmarshal(data, &bundle) == nil && bundle.Envelope.subject() != "" {
 			s.Envelopes = append(s.Envelopes, bundle.Envelope)
 		}
 	}
@@ -145,7 +168,8 @@ func (e Envelope) signedBy(key crypto.PublicKey) bool {
 	return slices.ContainsFunc(e.Signatures[:min(len(e.Signatures), maxSignatures)], func(s Signature) bool {
 		switch key := key.(type) {
 		case *ecdsa.PublicKey:
-			return ecdsa.VerifyASN1(key, sum[:], s.Value)
+			// Older signers use SHA-256 for every curve.
+			return ecdsa.VerifyASN1(key, sum[:], s.Value) || ecdsa.VerifyASN1(key, digestForCurve(key, message), s.Value)
 		case *rsa.PublicKey:
 			return rsa.VerifyPKCS1v15(key, crypto.SHA256, sum[:], s.Value) == nil
 		case ed25519.PublicKey:
@@ -153,4 +177,17 @@ func (e Envelope) signedBy(key crypto.PublicKey) bool {
 		}
 		return false
 	})
+}
+
+// digestForCurve uses the hash that Sigstore's algorithm registry pairs with the key's curve.
+func digestForCurve(key *ecdsa.PublicKey, message []byte) []byte {
+	hash := sha256.New()
+	switch key.Curve {
+	case elliptic.P384():
+		hash = sha512.New384()
+	case elliptic.P521():
+		hash = sha512.New()
+	}
+	hash.Write(message)
+	return hash.Sum(nil)
 }
