@@ -22,6 +22,12 @@ func TestLimitsPage(t *testing.T) {
 		{"Manifest file", "above %s", "snapshot/files", "streamAbove"},
 		{"One document", "| %s;", "snapshot/manifest", "MaxFile"},
 		{"YAML document", "| %s", "snapshot/manifest", "maxFullParse"},
+		{"YAML document", "and %s list", "snapshot/manifest", "maxEntries"},
+		{"Fields of a RoutePolicy", "than %s errors", "runtime/internal/evaluate/salvage", "maxErrors"},
+		{"Fields of a RoutePolicy", "| %s;", "runtime/internal/evaluate/salvage", "maxFields"},
+		{"Route test file", "| %s", "snapshot/manifest", "MaxFile"},
+		{"Route test file", "and %s list", "snapshot/manifest", "maxEntries"},
+		{"Dump for", "| %s MiB", "runtime/internal/analysis/running", "maxSizeMiB"},
 		{"Nesting of mappings", "| %s levels", "snapshot/manifest", "MaxDepth"},
 		{"Unparsable documents", "| %s;", "snapshot/manifest", "maxFailures"},
 		{"Decoding or schema", "first %s are", "snapshot/api", "maxDiagnostics"},
@@ -71,8 +77,13 @@ func figure(n int64) string {
 		return fmt.Sprintf("%d MiB", n>>20)
 	case n%(1<<10) == 0:
 		return fmt.Sprintf("%d KiB", n>>10)
-	case n >= 1000:
-		return fmt.Sprintf("%d,%03d", n/1000, n%1000)
 	}
-	return fmt.Sprint(n)
+	return withCommas(n)
+}
+
+func withCommas(n int64) string {
+	if n < 1000 {
+		return fmt.Sprint(n)
+	}
+	return fmt.Sprintf("%s,%03d", withCommas(n/1000), n%1000)
 }

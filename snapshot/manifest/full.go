@@ -34,6 +34,9 @@ func (f *fullParser) document() *problem {
 		message := fmt.Sprintf("the document has %d bytes; the limit is %d unless it uses plain block style", len(f.text), maxFullParse)
 		return &problem{code: TooBig, message: message, help: "split the document"}
 	}
+	if p := checkEntries(f.text); p != nil {
+		return p
+	}
 	text := f.text
 	if !bytes.HasSuffix(text, []byte("\n")) {
 		text = append(slices.Clip(text), '\n') // as kubectl does; it becomes part of a final block scalar

@@ -66,7 +66,7 @@ type parsedText struct {
 var recentlyParsed sync.Pool
 
 func parseCached(text []byte) *yaml.Node {
-	if len(text) > maxFullParse {
+	if len(text) > maxFullParse || checkEntries(text) != nil {
 		return nil
 	}
 	p, _ := recentlyParsed.Get().(*parsedText)

@@ -55,9 +55,13 @@ func mayHideAnyObject(d *snapshot.Diagnostic) bool {
 func (f *Fallback) readDocuments(causes []*snapshot.Diagnostic) {
 	cached := f.documents
 	f.documents = make(map[snapshot.Diagnostic]*salvage.Document, len(causes))
-	for _, cause := range causes {
-		doc, ok := cached[*cause]
-		if !ok {
+	for i, cause := range causes {
+		doc, isCached := cached[*cause]
+		switch {
+		case isCached:
+		case i > 0 && salvage.HaveSameDocument(causes[i-1], cause): // One document can have 100 errors.
+			doc = f.documents[*causes[i-1]]
+		default:
 			doc = salvage.Read(cause)
 		}
 		f.documents[*cause] = doc

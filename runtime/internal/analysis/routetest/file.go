@@ -53,12 +53,9 @@ func Read(paths []string) (tests []Test, err error) {
 
 // readFile decodes each YAML document of a file. A directory can hold manifests in addition to its tests.
 func readFile(name string, skipManifests bool) (tests []Test, err error) {
-	text, err := os.ReadFile(name)
+	text, err := readWithinLimits(name)
 	if err != nil {
 		return nil, err
-	}
-	if err := manifest.CheckExpansion(text); err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	for decoder := yaml.NewDecoder(bytes.NewReader(text)); ; {
 		var doc yaml.Node
@@ -83,6 +80,29 @@ func readFile(name string, skipManifests bool) (tests []Test, err error) {
 			tests = append(tests, test)
 		}
 	}
+}
+
+// readWithinLimits returns the text of a file that is small enough for the YAML parser. The file can be a pipe.
+func readWithinLimits(name string) ([]byte, error) {
+	file, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	text, err := io.ReadAll(io.LimitReader(file, manifest.MaxFile+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(text) > manifest.MaxFile {
+		return nil, fmt.Errorf("%s is larger than %d MiB; split the file", name, manifest.MaxFile>>20)
+	}
+	if err := manifest.CheckEntries(text); err != nil {
+		return nil, fmt.Errorf("%s: %w; split the file", name, err)
+	}
+	if err := manifest.CheckExpansion(text); err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return text, nil
 }
 
 func (t *Test) decode(node *yaml.Node) error {

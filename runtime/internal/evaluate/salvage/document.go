@@ -55,6 +55,16 @@ func Read(cause *snapshot.Diagnostic) *Document {
 	return readLongestPrefix(cause)
 }
 
+// HaveSameDocument reports whether Read returns the same for two errors.
+func HaveSameDocument(a, b *snapshot.Diagnostic) bool {
+	hasSamePlace := a.Object == b.Object && a.ParentNamespace == b.ParentNamespace && isInAnnotation(a) == isInAnnotation(b)
+	return hasSamePlace && a.Document == b.Document
+}
+
+func isInAnnotation(cause *snapshot.Diagnostic) bool {
+	return strings.HasSuffix(cause.Path, manifest.Annotation)
+}
+
 // readWithClosedBrackets reads a document that ends like "timeouts: {request: 5s".
 func readWithClosedBrackets(cause *snapshot.Diagnostic) *Document {
 	doc := parse(cause, closeBrackets(cause.Document), "")
@@ -117,7 +127,7 @@ func entryBounds(text string) []int {
 // parse returns nil unless the text, which is the document of cause without skipped, is valid YAML and identifies one object.
 func parse(cause *snapshot.Diagnostic, text, skipped string) *Document {
 	var docs []manifest.Document
-	inAnnotation := strings.HasSuffix(cause.Path, manifest.Annotation)
+	inAnnotation := isInAnnotation(cause)
 	if inAnnotation {
 		docs = manifest.Annotations(&snapshot.Object{Ref: cause.Object, Annotations: map[string]string{manifest.Annotation: text}})
 	} else {

@@ -1,6 +1,7 @@
 package salvage
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -36,6 +37,12 @@ func (r Rejected) policyParts() (p policyParts) {
 	return p
 }
 
+// Each unknown field is compared with all known names. A policy that exceeds both limits is not examined, and counts as a guard.
+const (
+	maxErrors = 100
+	maxFields = 10_000
+)
+
 func (doc *Document) policyParts() policyParts {
 	p := policyParts{body: decodeJSON(doc.json)}
 	if unparsed := doc.skipped + doc.unclosed; looksLikeTrafficSetting(unparsed) {
@@ -44,7 +51,9 @@ func (doc *Document) policyParts() policyParts {
 		p.broken = append(p.broken, unparsed)
 	}
 	errors := p.decodingErrors()
-	for range MaxRepairs {
+	isTooBroken := len(errors) > maxErrors && bytes.Count(doc.json, []byte(`":`)) > maxFields
+	p.unknown = isTooBroken
+	for i := 0; i < MaxRepairs && !isTooBroken; i++ {
 		removed := false
 		for _, e := range errors {
 			if p.removeHarmless(resolve(p.body, e.Path)) {

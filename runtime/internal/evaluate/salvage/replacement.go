@@ -100,9 +100,12 @@ func (r Rejected) withheldSpec(p policyParts) *v1alpha1.RoutePolicySpec {
 // mayHaveGuard reports whether any part of the policy, broken or not, could restrict access. If a policy has only timeouts and
 // a misspelled kind, GET /admin keeps working. With ipAllow, or with a field that Chancery does not know, it gets status 503.
 func (p *policyParts) mayHaveGuard() bool {
+	if p.unknown {
+		return true
+	}
 	readable := encodeJSON(withoutHarmlessParts(p.body))
 	names := append(namesIn(p.broken), fieldNames(string(readable))...)
-	return p.unknown || namesLists(p.body["metadata"]) || slices.ContainsFunc(names, mayBeGuard) || slices.ContainsFunc(names, mayBeStrictSetting)
+	return namesLists(p.body["metadata"]) || slices.ContainsFunc(names, mayBeGuard) || slices.ContainsFunc(names, mayBeStrictSetting)
 }
 
 // namesLists reports whether the metadata has a key for address lists at any depth.

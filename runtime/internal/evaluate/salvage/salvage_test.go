@@ -61,6 +61,20 @@ func TestReplacementClosesTheTargetsThatWereMeant(t *testing.T) {
 	}
 }
 
+func TestOnlyAPolicyAboveTheFieldLimitIsNotRepaired(t *testing.T) {
+	t.Parallel()
+	for fields, isClosed := range map[int]bool{200: false, maxFields: true} {
+		spec := bytes.NewBufferString("targetRefs: [{group: getambassador.io, kind: Mapping, name: cart}]\n  timeouts:")
+		for i := range fields {
+			fmt.Fprintf(spec, "\n    field%d: 1", i)
+		}
+		o := unreadable(t, "chancery.dev/v1alpha1", "RoutePolicy", spec.String()).ReplacementPolicy()
+		if got := o.Spec.(*v1alpha1.RoutePolicySpec); (got.IPDeny != nil) != isClosed || len(got.TargetRefs) != 1 {
+			t.Errorf("%d unknown fields give %s", fields, encodeJSON(got))
+		}
+	}
+}
+
 func TestGuardIndentedIntoIPAllowFailsClosed(t *testing.T) {
 	t.Parallel()
 	r := unreadable(t, "chancery.dev/v1alpha1", "RoutePolicy", "ipAllow:\n  - 192.0.2.0/24\n  - basicAuth: {secretRef: {name: users}}")
