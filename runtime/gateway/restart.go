@@ -24,12 +24,21 @@ var codeBootstrap = snapshot.Notice.Code("CH-RUN-001", "Envoy runs with an older
 	"A setting that Envoy reads only at startup has changed, such as regex_max_size or runtime_flags in the Module resource.",
 	"Restart Chancery, or enable hot restart: set --envoy-base-id to a number that no other Envoy on the machine uses.")
 
-// bootstrapOf builds Envoy's bootstrap for a result.
-func (g *Gateway) bootstrapOf(r *translators.Result) ([]byte, error) {
+// bootstrapSettings returns everything in Envoy's bootstrap that can change while Chancery runs.
+func (g *Gateway) bootstrapSettings(r *translators.Result) *ir.Bootstrap {
 	base := g.settings.LocalBootstrap(r.Program)
 	if at := g.statsd.address(); at.IsValid() {
 		base.Statsd = g.settings.SendStatistics(at)
 	}
+	return base
+}
+
+// bootstrapOf builds Envoy's bootstrap for a result.
+func (g *Gateway) bootstrapOf(r *translators.Result) ([]byte, error) {
+	return g.buildBootstrap(g.bootstrapSettings(r))
+}
+
+func (g *Gateway) buildBootstrap(base *ir.Bootstrap) ([]byte, error) {
 	options := envoy.BootstrapOptions{ADSAddress: g.addresses.ADS.String(), DeferBackendStats: g.settings.DeferBackendStats}
 	if g.settings.ZoneRouting { // The chart always sets the location, which must not change the bootstrap on its own.
 		options.Zone, options.NodeName = g.settings.Zone, g.settings.NodeName
@@ -58,6 +67,7 @@ func (g *Gateway) followBootstrap(ctx context.Context) error {
 		signal.Notify(sighup, syscall.SIGHUP)
 		defer signal.Stop(sighup)
 	}
+	var inEffect *ir.Bootstrap // nil unless the last check found that Envoy runs with these settings
 	for {
 		force := false
 		select {
@@ -74,7 +84,12 @@ func (g *Gateway) followBootstrap(ctx context.Context) error {
 		if r == nil || child == nil {
 			continue
 		}
-		wanted, err := g.bootstrapOf(r)
+		base := g.bootstrapSettings(r)
+		if !force && reflect.DeepEqual(base, inEffect) {
+			continue // Every compile leads here, and few of them change the bootstrap.
+		}
+		inEffect = nil
+		wanted, err := g.buildBootstrap(base)
 		if err != nil {
 			g.log.Error("Envoy keeps its current bootstrap", "error", err)
 			continue
@@ -103,6 +118,8 @@ func (g *Gateway) followBootstrap(ctx context.Context) error {
 				g.saveBootstrap(wanted)
 				g.validation.revalidate()
 			}
+		} else {
+			inEffect = base
 		}
 		g.pipeline.Add("bootstrap", found)
 	}

@@ -16,9 +16,11 @@ type objectSet map[snapshot.Ref]bool
 
 func (s objectSet) has(ref snapshot.Ref) bool { return s == nil || s[ref] }
 
+func (s objectSet) isEmpty() bool { return s != nil && len(s) == 0 }
+
 func (s objectSet) addOwners(routes []*ir.Route, selects func(*ir.Route) bool) {
 	for _, r := range routes {
-		if selects(r) {
+		if selects(r) && isUsers(r) {
 			s[first(r.Origins)] = true
 		}
 	}
@@ -42,9 +44,25 @@ func (c *comparer) objectsToCompare() objectSet {
 			}
 		}
 	}
-	objects.addStreams(c.old.program)
-	objects.addStreams(c.now.program)
+	if c.hasChangedParts() || !ir.SameNodes(c.old.program.Listeners, c.now.program.Listeners) {
+		objects.addStreams(c.old.program)
+		objects.addStreams(c.now.program)
+	}
+	// A route needs a partner on the other side, so the usual new or deleted object needs no search for its placements.
+	if c.allAre("added", objects) || c.allAre("removed", objects) {
+		clear(objects)
+	}
 	return objects
+}
+
+// allAre takes a result of changeOf.
+func (c *comparer) allAre(change string, objects objectSet) bool {
+	for ref := range objects {
+		if c.changeOf(ref) != change {
+			return false
+		}
+	}
+	return true
 }
 
 // addDifferences adds the owners of the routes that can differ between two versions of a virtual host.
@@ -55,7 +73,9 @@ func (s objectSet) addDifferences(old, now *ir.VirtualHost) {
 	s.addOwners(old.Routes, dependsOnHost)
 	s.addOwners(now.Routes, dependsOnHost)
 	for change := range ir.DiffRoutes(old.Routes, now.Routes) {
-		s[first(change.Route.Origins)] = true
+		if isUsers(change.Route) {
+			s[first(change.Route.Origins)] = true
+		}
 	}
 }
 

@@ -73,8 +73,8 @@ func TestCompareKeptVisitsOnlyTheRoutesThatCanDiffer(t *testing.T) {
 		edit, removed    string
 		visited, changes int
 	}{
-		"a new host":           {edit: route("new", "new.test", web), visited: 3},
-		"a removed host":       {removed: route("own0", "h0.test", web), visited: 3},
+		"a new host":           {edit: route("new", "new.test", web), visited: 2},
+		"a removed host":       {removed: route("own0", "h0.test", web), visited: 2},
 		"a timeout":            {edit: route("own0", "h0.test", web+slow), visited: 4, changes: 1},
 		"one path of a host":   {edit: route("path0", "shared.test", "matches: [{path: {value: /new}}], "+web), visited: 4, changes: 1},
 		"a further host":       {edit: route("own0", "h0.test, other.test", web), visited: 5, changes: 1},
