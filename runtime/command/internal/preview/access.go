@@ -147,11 +147,9 @@ func (c *Comparison) Repeats(d snapshot.Diagnostic, widening access.Change) bool
 // route without knowing their guards.
 func (c *Comparison) addSharedBackends(newRoutes []access.Change) {
 	reachedBy := map[string]snapshot.Ref{}
-	for _, change := range newRoutes {
-		for _, route := range change.Route {
-			for _, to := range servicesOf(c.now.get(route)) {
-				reachedBy[to.To.Name+"."+to.To.Namespace] = route
-			}
+	for _, route := range routesOf(newRoutes) {
+		for _, to := range servicesOf(c.now.get(route)) {
+			reachedBy[to.To.Name+"."+to.To.Namespace] = route
 		}
 	}
 	reached := slices.Sorted(maps.Keys(reachedBy))
@@ -172,16 +170,24 @@ func (c *Comparison) addSharedBackends(newRoutes []access.Change) {
 	}
 }
 
+// routesOf returns each route object once, although an Ingress can have a change for each of its paths.
+func routesOf(changes []access.Change) (routes []snapshot.Ref) {
+	for _, change := range changes {
+		routes = append(routes, change.Route...)
+	}
+	slices.SortFunc(routes, snapshot.Ref.Compare)
+	return slices.Compact(routes)
+}
+
 // unknownPorts returns a line for each named port of an assumed Service that can be the reason for a change, as when 80 becomes "http".
 func (c *Comparison) unknownPorts(changes []access.Change) (lines []string) {
-	for _, change := range changes {
-		for _, route := range change.Route {
-			for _, side := range c.sides() {
-				for _, to := range servicesOf(side.get(route)) {
-					if !change.Certain && side.hasUnknownNumber(to) {
-						port := unknownPort(to)
-						lines = append(lines, port.reason+"; help: "+port.help)
-					}
+	uncertain := slices.DeleteFunc(slices.Clone(changes), func(change access.Change) bool { return change.Certain })
+	for _, route := range routesOf(uncertain) {
+		for _, side := range c.sides() {
+			for _, to := range servicesOf(side.get(route)) {
+				if side.hasUnknownNumber(to) {
+					port := unknownPort(to)
+					lines = append(lines, port.reason+"; help: "+port.help)
 				}
 			}
 		}

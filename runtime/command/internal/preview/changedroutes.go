@@ -16,7 +16,6 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/trace"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
-	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/gatewayapi"
 	"github.com/chancery-gateway/chancery/translators/ingress"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -140,17 +139,18 @@ func includesRoutes(all, some map[*ir.Route]bool, isAlike func(ofAll, ofSome *ir
 
 func lostHosts(was, is *snapshot.Object) []string {
 	remaining := hostnames.Of(is)
-	return slices.DeleteFunc(slices.Clone(hostnames.Of(was)), func(host string) bool {
-		return remaining == nil || slices.ContainsFunc(remaining, func(pattern string) bool { return hostname.Covers(pattern, host) })
-	})
+	if remaining == nil { // It has all hosts of its listeners.
+		return nil
+	}
+	return slices.DeleteFunc(hostnames.Of(was), hostnames.NewSet(remaining).Covers)
 }
 
 // lostMatches describes the old matches that no new one contains.
 func lostMatches(before, after map[*ir.Route]bool) (lost []string) {
 	remaining := matchesOf(after)
-	candidates := slices.Collect(maps.Values(remaining))
+	candidates := access.NewMatchSet(slices.Collect(maps.Values(remaining)))
 	for text, match := range matchesOf(before) {
-		if remaining[text] == nil && !slices.ContainsFunc(candidates, func(other *ir.Match) bool { return access.Contains(other, match) }) {
+		if remaining[text] == nil && !candidates.Contains(match) {
 			lost = append(lost, trace.Match(new(matchtext.ReplaceValues(*match, matchtext.Mask))))
 		}
 	}

@@ -25,7 +25,12 @@ type Edit struct {
 	Change string `json:"change"`
 	// Fields are those that differ in a changed object. Values are left out, because they can be credentials.
 	Fields []string `json:"fields,omitempty"`
+	// MoreFields counts the fields beyond maxEditedFields.
+	MoreFields int `json:"moreFields,omitempty"`
 }
+
+// maxEditedFields bounds Edit.Fields. An Ingress with many renamed paths has a change for each, and each change repeats the edit.
+const maxEditedFields = 100
 
 // causes knows which objects differ between two results.
 type causes struct {
@@ -161,9 +166,11 @@ func (c causes) edit(ref snapshot.Ref) Edit {
 	case now == nil:
 		return Edit{Object: ref, Change: "removed"}
 	case ref.GroupKind() == snapshot.KindSecret:
-		return Edit{ref, "changed", []string{"data"}}
+		return Edit{Object: ref, Change: "changed", Fields: []string{"data"}}
 	}
-	return Edit{ref, "changed", changedFields("", editableFields(old), editableFields(now))}
+	fields := changedFields("", editableFields(old), editableFields(now))
+	listed := min(len(fields), maxEditedFields)
+	return Edit{Object: ref, Change: "changed", Fields: fields[:listed], MoreFields: len(fields) - listed}
 }
 
 // find returns the version of an object that was compiled, or else the one that a policy denied.

@@ -69,15 +69,18 @@ func (e Edit) String() string {
 	if len(e.Fields) == 0 {
 		return e.Object.String() + " is " + e.Change
 	}
-	return abbreviate(e.Fields) + " of " + e.Object.String()
+	return abbreviateStart(e.Fields, len(e.Fields)+e.MoreFields) + " of " + e.Object.String()
 }
 
 // abbreviate joins the first items of a list, and counts the rest.
-func abbreviate[T any](list []T) string {
+func abbreviate[T any](list []T) string { return abbreviateStart(list, len(list)) }
+
+// abbreviateStart is abbreviate for the start of a list whose whole length is total.
+func abbreviateStart[T any](list []T, total int) string {
 	const most = 5
 	text := joined(list[:min(most, len(list))], func(x T) string { return fmt.Sprint(x) })
-	if len(list) > most {
-		text += fmt.Sprintf(" and %d more", len(list)-most)
+	if total > most {
+		text += fmt.Sprintf(" and %d more", total-most)
 	}
 	return text
 }

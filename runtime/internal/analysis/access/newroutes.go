@@ -34,7 +34,7 @@ func (d *differ) whyCounted(w *Widening, c *Change) string {
 		return "its requests were rejected or redirected to HTTPS"
 	case w.Baseline != nil && at.conn.patchWeakening(w.Baseline, w.Route) != nil:
 		return "a translator's patch may have rejected its requests"
-	case slices.ContainsFunc(at.tables.base.of(w.Route), func(r *rule) bool { return r.keeps(w.Route) }):
+	case at.tables.base.keeps(w.Route):
 		// A route for /blog that no longer requires the header X-Key has a new match, but is not a new route.
 		return "it changes the match of an existing route"
 	case !d.hostHadRoutes(w):
@@ -123,9 +123,9 @@ func failsClosed(r *ir.Route) bool {
 func (d *differ) hostHadRoutes(w *Widening) bool {
 	table, host := w.site.tables.base, w.Request.Host
 	excludesHost := func(c condition) bool { return c.field == hostField && !d.paths.solver.holds(c, host, true) }
-	wanted := narrowestName(d.causes.now.Admitted, w.Route, w.site.domains.next, host)
+	wanted := d.narrowestName(d.causes.now.Admitted, w.Route, w.site.domains.next, host)
 	forwards := func(r *ir.Route) bool {
-		return r.Forward != nil && !builtIn(r.Origins) && hostname.Covers(wanted, narrowestName(d.causes.old.Admitted, r, w.site.domains.base, host))
+		return r.Forward != nil && !builtIn(r.Origins) && hostname.Covers(wanted, d.narrowestName(d.causes.old.Admitted, r, w.site.domains.base, host))
 	}
 	servesHost := func(i int) bool {
 		return !slices.ContainsFunc(table.rules[i].conditions, excludesHost) && slices.ContainsFunc(table.rules[i].routes, forwards)
@@ -134,9 +134,13 @@ func (d *differ) hostHadRoutes(w *Widening) bool {
 }
 
 // narrowestName returns the most specific pattern for a host among the domain of a virtual host and the names of its route.
-func narrowestName(objects *snapshot.Snapshot, r *ir.Route, domain, host string) string {
+func (d *differ) narrowestName(objects *snapshot.Snapshot, r *ir.Route, domain, host string) string {
 	ref, narrowest := owner(r.Origins), hostKey(domain)
-	names := hostnames.Of(objects.Get(ref.GroupKind(), ref.Namespace, ref.Name))
+	o := objects.Get(ref.GroupKind(), ref.Namespace, ref.Name)
+	if _, isCached := d.hostsOf[o]; !isCached {
+		d.hostsOf[o] = hostnames.NewSet(hostnames.Of(o))
+	}
+	names := d.hostsOf[o].Covering(hostKey(host))
 	for _, required := range r.Match.RequiredHosts() { // as in a route that a Wasm module generates
 		if required.Exact() {
 			names = append(names, hostKey(required.Name))

@@ -198,10 +198,8 @@ func Serving(result *translators.Result, object snapshot.Ref) (n int) {
 
 // keeps reports whether the rule still serves the path of a route for the same object.
 func (r *rule) keeps(route *ir.Route) bool {
-	return slices.ContainsFunc(r.routes, func(x *ir.Route) bool {
-		samePath := x.Match.PathKind == route.Match.PathKind && x.Match.Path == route.Match.Path
-		return samePath && serves(x) && owner(x.Origins) == owner(route.Origins)
-	})
+	path := servedPathOf(route)
+	return slices.ContainsFunc(r.routes, func(x *ir.Route) bool { return serves(x) && servedPathOf(x) == path })
 }
 
 // replacement describes the baseline rule that takes the requests of a removed route. Of a split, it names the last branch.

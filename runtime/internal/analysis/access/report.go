@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/hostnames"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -76,6 +77,8 @@ type differ struct {
 	paths    pathSearch
 	patches  patchPair
 	peers    map[peerKey][]*ir.Route // see peersOf
+	// hostsOf caches the names of route objects, because an Ingress can have thousands.
+	hostsOf map[*snapshot.Object]hostnames.Set
 	// complete adds the details for a reviewer, some of which need a pass over all routes.
 	complete bool
 }
@@ -87,6 +90,7 @@ func (c *Comparer) newDiffer(old, now *translators.Result, tenant func(string) s
 	}
 	patches := comparePatches(old, now)
 	return &differ{comparer: c, tenant: tenant, causes: newCauses(old, now), patches: patches, complete: complete, peers: map[peerKey][]*ir.Route{},
+		hostsOf: map[*snapshot.Object]hostnames.Set{},
 		paths: pathSearch{solver: &c.solver, mayBeSame: c.MayBeSameBackend,
 			base: backendIndex{program: base, patches: patches.base}, next: backendIndex{program: next, patches: patches.next}, tables: map[tableHost]forwarders{}}}
 }

@@ -16,6 +16,7 @@ type ruleTable struct {
 	positions
 	byOrigin map[ir.Origin][]*rule // see of
 	byPath   *ir.PathIndex[string] // see related
+	served   map[servedPath]bool   // see keeps
 	// matchesHosts means that some rule has a condition on the host.
 	matchesHosts bool
 }
@@ -119,6 +120,32 @@ func (t *ruleTable) hasFewerRelated(r *rule, limit int) bool {
 func hostKey(authority string) string {
 	name, _, _ := strings.Cut(authority, ":")
 	return strings.ToLower(name)
+}
+
+// servedPath is a path of a route object.
+type servedPath struct {
+	object ir.Origin
+	kind   ir.PathKind
+	path   string
+}
+
+func servedPathOf(r *ir.Route) servedPath {
+	return servedPath{owner(r.Origins), r.Match.PathKind, r.Match.Path}
+}
+
+// keeps reports whether any rule keeps the route; see rule.keeps.
+func (t *ruleTable) keeps(route *ir.Route) bool {
+	if t.served == nil {
+		t.served = map[servedPath]bool{}
+		for _, r := range t.rules {
+			for _, x := range r.routes {
+				if serves(x) {
+					t.served[servedPathOf(x)] = true
+				}
+			}
+		}
+	}
+	return t.served[servedPathOf(route)]
 }
 
 // of returns the rules with a route of the same object.

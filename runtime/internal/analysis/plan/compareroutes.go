@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/hostnames"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -69,7 +69,7 @@ func streamPlacements(l *ir.Listener, chain *ir.FilterChain) (all []*placement) 
 }
 
 func httpPlacements(l *ir.Listener, chain *ir.FilterChain, config *ir.RouteConfig, objects objectSet) (all []*placement) {
-	if config == nil {
+	if config == nil || objects.isEmpty() {
 		return nil
 	}
 	showing := &Describer{ShowValues: true}
@@ -133,6 +133,8 @@ func pair(old, now []*placement, keyOf func(*placement) pairKey) (oldRest, nowRe
 // movedObject has all placements of an object whose hosts, listeners or matches differ.
 type movedObject struct {
 	old, now []*placement
+	// nowMatches is nil until serves needs it.
+	nowMatches *access.MatchSet
 }
 
 // pairRoutes sets the partners of the placements, and returns the objects that have one in a new or former place.
@@ -171,14 +173,16 @@ func pairRoutes(old, now []*placement) map[snapshot.Ref]*movedObject {
 
 // serves reports whether one of the object's new matches has all requests of an old one, as "/" has those of "/webhook".
 func (o *movedObject) serves(old *placement) bool {
-	isTried := map[string]bool{}
-	for _, p := range o.now {
-		if p.route != nil && !isTried[p.match] && access.Contains(withoutHosts(p.route), withoutHosts(old.route)) {
-			return true
+	if o.nowMatches == nil {
+		var matches []*ir.Match
+		for _, p := range o.now {
+			if p.route != nil {
+				matches = append(matches, withoutHosts(p.route))
+			}
 		}
-		isTried[p.match] = true
+		o.nowMatches = access.NewMatchSet(matches)
 	}
-	return false
+	return o.nowMatches.Contains(withoutHosts(old.route))
 }
 
 func withoutHosts(r *ir.Route) *ir.Match {
@@ -238,14 +242,11 @@ func hostsOf(placements []*placement) textSet {
 	for _, p := range placements {
 		hosts.add(p.host)
 	}
-	for _, wildcard := range hosts.sorted() {
-		if !hostname.IsWildcard(wildcard) {
-			continue
-		}
-		for host := range hosts {
-			if host != wildcard && hostname.Covers(wildcard, host) {
-				delete(hosts, host)
-			}
+	all := hostnames.NewSet(hosts.sorted())
+	for host := range hosts {
+		isWider := func(pattern string) bool { return pattern != host }
+		if slices.ContainsFunc(all.Covering(host), isWider) {
+			delete(hosts, host)
 		}
 	}
 	return hosts
@@ -253,10 +254,8 @@ func hostsOf(placements []*placement) textSet {
 
 func hostDifference(old, now textSet) difference {
 	d := setDifference("hostnames", old, now)
-	remaining := now.sorted()
-	d.mayReject = len(now) > 0 && slices.ContainsFunc(d.removed(), func(host string) bool {
-		return !slices.ContainsFunc(remaining, func(wide string) bool { return hostname.Covers(wide, host) })
-	})
+	remaining := hostnames.NewSet(now.sorted())
+	d.mayReject = len(now) > 0 && slices.ContainsFunc(d.removed(), func(host string) bool { return !remaining.Covers(host) })
 	return d
 }
 

@@ -104,14 +104,15 @@ func paragraphText(changes []Change, scopesLines bool) (heading, lines string) {
 	slices.SortStableFunc(parts, func(a, b []Change) int {
 		return min(len(a[0].scope(whole)), 1) - min(len(b[0].scope(whole)), 1)
 	})
+	var text strings.Builder
 	for _, part := range parts {
 		scope := part[0].scope(whole)
 		if scope != "" && !hasHandoff(part) {
-			lines += "\n    for " + scope + ":"
+			text.WriteString("\n    for " + scope + ":")
 		}
-		lines += linesOf(part, scope)
+		text.WriteString(linesOf(part, scope))
 	}
-	return whole.String(), lines
+	return whole.String(), text.String()
 }
 
 // joinRules joins the equal changes that several rules of one object make. The source is then the object, without a field.
@@ -158,15 +159,15 @@ func (c *Change) scope(whole Subject) string {
 
 // linesOf starts with the handoffs, which say whose settings the old values are.
 func linesOf(changes []Change, matches string) string {
-	var handoffs, settings string
+	var handoffs, settings strings.Builder
 	for _, c := range changes {
 		if c.isHandoff() {
-			handoffs += "\n    " + c.Handoff.text(matches)
+			handoffs.WriteString("\n    " + c.Handoff.text(matches))
 		} else {
-			settings += "\n    " + c.line()
+			settings.WriteString("\n    " + c.line())
 		}
 	}
-	return handoffs + settings
+	return handoffs.String() + settings.String()
 }
 
 // RejectionNote returns a text such as "2 routes can reject requests", or "".

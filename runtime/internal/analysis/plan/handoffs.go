@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/hostnames"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
@@ -66,9 +67,9 @@ type side struct {
 	placements []*placement
 	// unshared has the additions of the new side, or the removals of the old one.
 	unshared map[*ir.Route][]*placement
-	// index sets byRoute and byHost, which have all HTTP placements.
+	// index sets byRoute and byPath, which have all HTTP placements. byPath has their positions, grouped by host.
 	byRoute map[*ir.Route][]*placement
-	byHost  map[string][]*placement
+	byPath  *ir.PathIndex[string]
 }
 
 func (c *comparer) compareHandoffs(oldPlacements, nowPlacements []*placement, moved map[snapshot.Ref]*movedObject) {
@@ -100,14 +101,14 @@ func (c *comparer) compareHandoffs(oldPlacements, nowPlacements []*placement, mo
 // collectUnshared takes the placements of one object on this side and on the other. A route for all hosts also appears in each
 // new virtual host, so hosts count only if the object is edited.
 func (s *side) collectUnshared(here, there []*placement, isEdited bool) {
-	matches, hosts := textSet{}, hostsOf(there).sorted()
+	matches := textSet{}
+	hosts := hostnames.NewSet(hostsOf(there).sorted())
 	for _, p := range there {
 		matches.add(p.match)
 	}
 	for _, p := range here {
 		keepsObject := p.partner != nil && p.partner.object == p.object
-		hasHost := slices.ContainsFunc(hosts, func(wide string) bool { return hostname.Covers(wide, p.host) })
-		lacksHost := isEdited && !hasHost
+		lacksHost := isEdited && !hosts.Covers(p.host)
 		isUnshared := !matches[p.match] || lacksHost
 		if p.route != nil && !keepsObject && isUnshared {
 			s.unshared[p.route] = append(s.unshared[p.route], p)
@@ -117,13 +118,27 @@ func (s *side) collectUnshared(here, there []*placement, isEdited bool) {
 
 func (s *side) index() {
 	s.byRoute = map[*ir.Route][]*placement{}
-	s.byHost = map[string][]*placement{}
-	for _, p := range s.placements {
+	byHost := map[string][]int{}
+	for i, p := range s.placements {
 		if p.route != nil {
 			s.byRoute[p.route] = append(s.byRoute[p.route], p)
-			s.byHost[p.host] = append(s.byHost[p.host], p)
+			byHost[p.host] = append(byHost[p.host], i)
 		}
 	}
+	s.byPath = ir.NewPathIndex(byHost, func(i int) string { return s.placements[i].route.Match.CommonPrefix() })
+}
+
+// overlapping returns the placements on p's host that may have a path in common with p, in their order.
+func (s *side) overlapping(p *placement) (found []*placement) {
+	var positions []int
+	for part := range s.byPath.Related(p.host, p.route.Match.CommonPrefix()) {
+		positions = append(positions, part...)
+	}
+	slices.Sort(positions)
+	for _, i := range positions {
+		found = append(found, s.placements[i])
+	}
+	return found
 }
 
 // onHost returns the placement that gets the requests for a host, or nil.
@@ -202,7 +217,7 @@ func (cp counterpart) otherObject() snapshot.Ref {
 // p's route. The result has TLS if possible and one of those has it.
 func (s *side) onAnotherListener(p *placement, all []*placement) (found *placement) {
 	wantsTLS := slices.ContainsFunc(all, func(sibling *placement) bool { return sibling.host == p.host && sibling.chain.TLS != nil })
-	for _, other := range s.byHost[p.host] {
+	for _, other := range s.overlapping(p) {
 		if other.listener.Name == p.listener.Name || !access.Contains(withoutHosts(other.route), withoutHosts(p.route)) {
 			continue
 		}
@@ -216,7 +231,7 @@ func (s *side) onAnotherListener(p *placement, all []*placement) (found *placeme
 
 // hasNarrowerMatch reports whether a route on p's host and listener has a part of its match, as "/api/v1" has of "/api".
 func (s *side) hasNarrowerMatch(p *placement) bool {
-	return slices.ContainsFunc(s.byHost[p.host], func(other *placement) bool {
+	return slices.ContainsFunc(s.overlapping(p), func(other *placement) bool {
 		return other.listener.Name == p.listener.Name && access.Contains(withoutHosts(p.route), withoutHosts(other.route))
 	})
 }

@@ -7,8 +7,6 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/accesslog"
-	"github.com/chancery-gateway/chancery/runtime/internal/analysis/hostnames"
-	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -94,12 +92,9 @@ func (s *Side) errorBehind(d difference) *snapshot.Diagnostic {
 		old = o.Root().Ref
 	}
 	path, _, _ := strings.Cut(cmp.Or(d.request.Trace.Path, d.request.request.Path), "?")
-	for _, o := range s.routesWithErrors {
+	for _, o := range s.routesWithErrors.Find(d.request.hostname(), path) {
 		mayHaveServed := old.Name == "" || old.String() == o.Ref.String()
-		if !mayHaveServed || s.isRoute(d.now.route, o.Ref.String()) {
-			continue
-		}
-		if hostnames.Overlap(hostnames.Of(o), []string{d.request.hostname()}) && serving.MayMatchPath(o, path) {
+		if mayHaveServed && !s.isRoute(d.now.route, o.Ref.String()) {
 			return s.errors[o.Ref]
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/accesslog"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
@@ -24,7 +25,7 @@ type Side struct {
 	missingSecret snapshot.Ref
 	// errors has the first error of each object, and routesWithErrors those of the objects that are routes.
 	errors           map[snapshot.Ref]*snapshot.Diagnostic
-	routesWithErrors []*snapshot.Object
+	routesWithErrors *serving.RouteIndex
 	// withoutClass has the gaps of the routes whose class the input lacks.
 	withoutClass map[snapshot.Ref]*input.Gap
 	// hasServices has the namespaces of the input's Services.
@@ -45,9 +46,10 @@ func NewSide(r *translators.Result, gaps []input.Gap, missingSecrets []snapshot.
 	s := &Side{Predictor: NewPredictor(r, unseen), missingSecret: cmp.Or(missingSecrets...), errors: map[snapshot.Ref]*snapshot.Diagnostic{},
 		hasServices: map[string]bool{}, newPaths: map[string]bool{}, examples: map[*ir.Match]conditionValues{}}
 	s.ignoresResponseFilters = true
+	var errors []*snapshot.Diagnostic
 	for i, d := range r.Diagnostics {
 		if d.Severity == snapshot.Error && !d.KeepServing {
-			s.addError(&r.Diagnostics[i])
+			errors = append(errors, &r.Diagnostics[i])
 		}
 	}
 	s.withoutClass = map[snapshot.Ref]*input.Gap{}
@@ -56,9 +58,10 @@ func NewSide(r *translators.Result, gaps []input.Gap, missingSecrets []snapshot.
 			s.withoutClass[g.Object] = &g
 		}
 		if g.IsUnsupported || g.LacksClass {
-			s.addError(&g.Diagnostic)
+			errors = append(errors, &g.Diagnostic)
 		}
 	}
+	s.indexErrors(errors)
 	for o := range r.Snapshot.List(snapshot.KindService) {
 		s.hasServices[o.Namespace] = s.hasServices[o.Namespace] || !o.Assumed
 	}
@@ -81,15 +84,19 @@ func (s *Side) withoutPatches() *Side {
 	return &plain
 }
 
-func (s *Side) addError(d *snapshot.Diagnostic) {
-	o := s.object(d.Object)
-	if o == nil || s.errors[d.Object] != nil {
-		return
+func (s *Side) indexErrors(errors []*snapshot.Diagnostic) {
+	var routes []*snapshot.Object
+	for _, d := range errors {
+		o := s.object(d.Object)
+		if o == nil || s.errors[d.Object] != nil {
+			continue
+		}
+		s.errors[d.Object] = d
+		if len(rulesOf(o)) > 0 {
+			routes = append(routes, o)
+		}
 	}
-	s.errors[d.Object] = d
-	if len(rulesOf(o)) > 0 {
-		s.routesWithErrors = append(s.routesWithErrors, o)
-	}
+	s.routesWithErrors = serving.NewRouteIndex(routes)
 }
 
 func (s *Side) findNewPaths() {

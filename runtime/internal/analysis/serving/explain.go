@@ -16,11 +16,16 @@ import (
 )
 
 // Explainer describes the problems of one result to a reader who has its input. Unlike a status, it also reports missing endpoints.
-type Explainer struct{ t Tracker }
+type Explainer struct {
+	t Tracker
+	// inactive is nil until indexInactive sets it, together with the message for each of its objects.
+	inactive         *RouteIndex
+	inactiveMessages map[*snapshot.Object]string
+}
 
 // NewExplainer evaluates a result.
 func NewExplainer(r *translators.Result) *Explainer {
-	e := &Explainer{Tracker{Unredacted: true}}
+	e := &Explainer{t: Tracker{Unredacted: true}}
 	e.t.Update(r, r.Diagnostics)
 	return e
 }
@@ -94,8 +99,13 @@ func (e *Explainer) Certificate(trace *simulator.Trace) string {
 	if chain == nil {
 		return ""
 	}
-	isUnused := func(s *ir.Secret) bool { return !slices.Contains(chain.TLS.Certificates, s.Name) }
-	invalid := invalidCertificates(slices.DeleteFunc(slices.Clone(e.t.program.Secrets), isUnused), time.Now())
+	var secrets []*ir.Secret
+	for _, name := range chain.TLS.Certificates {
+		if secret := ir.Find(e.t.program.Secrets, name); secret != nil {
+			secrets = append(secrets, secret)
+		}
+	}
+	invalid := invalidCertificates(secrets, time.Now())
 	for _, secret := range chain.TLS.Certificates {
 		if invalid[secret] != "" {
 			return invalid[secret]
@@ -146,20 +156,36 @@ func (e *Explainer) otherListener(trace *simulator.Trace) string {
 
 // addInactive adds the route objects for a host and path that a diagnostic or a closed host keeps from serving.
 func (e *Explainer) addInactive(found *findings, host, path string) {
+	if e.inactive == nil {
+		e.indexInactive()
+	}
+	for _, o := range e.inactive.Find(host, path) {
+		found.add("", e.inactiveMessages[o])
+	}
+}
+
+// indexInactive reads all route objects once, because each of many failed tests asks for them.
+func (e *Explainer) indexInactive() {
+	var objects []*snapshot.Object
+	e.inactiveMessages = map[*snapshot.Object]string{}
 	s := e.t.result.Snapshot
 	for _, kind := range s.Kinds() {
 		if !(snapshot.Ref{Kind: kind.Kind}).IsRoute() {
 			continue
 		}
 		for o := range s.List(kind) {
-			if !slices.ContainsFunc(hostnames.Of(o), func(name string) bool { return hostname.Covers(name, host) }) || !MayMatchPath(o, path) {
+			if hostnames.Of(o) == nil {
 				continue
 			}
-			if p := e.t.Problem(o); p.Inactive && (p.Reason == Closed || e.t.explanations(o.Ref) != nil) {
-				found.add("", o.Ref.String()+": "+p.Message)
+			p := e.t.Problem(o)
+			hasCause := p.Reason == Closed || e.t.explanations(o.Ref) != nil
+			if p.Inactive && hasCause {
+				objects = append(objects, o)
+				e.inactiveMessages[o] = o.Ref.String() + ": " + p.Message
 			}
 		}
 	}
+	e.inactive = NewRouteIndex(objects)
 }
 
 // customObject returns the problems of the routes that Wasm modules generate from an object.

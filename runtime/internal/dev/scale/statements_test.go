@@ -38,6 +38,17 @@ const defaultBackend = `---
   spec: {ingressClassName: chancery, defaultBackend: {service: {name: app-0, port: {number: 80}}}}}
 `
 
+// largeIngress has many hosts, each with its own path.
+func largeIngress(hosts int, version string) string {
+	var rules []string
+	for i := range hosts {
+		const rule = "{host: h%d.example.org, http: {paths: [{path: /%[1]d/%s, pathType: Prefix, backend: {service: {name: app-0, port: {number: 80}}}}]}}"
+		rules = append(rules, fmt.Sprintf(rule, i, version))
+	}
+	return shapes.Shape{API: "ingress", TLS: "clear"}.Manifests(1) + "---\n{apiVersion: networking.k8s.io/v1, kind: Ingress, " +
+		"metadata: {name: large, namespace: team-0}, spec: {ingressClassName: chancery, rules: [" + strings.Join(rules, ", ") + "]}}\n"
+}
+
 // denying returns a directory with a policy that denies the routes whose names match.
 func denying(t *testing.T, names string) string {
 	return filepath.Dir(write(t, "names.rego", fmt.Sprintf(`# METADATA
@@ -95,6 +106,19 @@ func scenarios() (all []scenario) {
 		scenario{"access diff of moved paths", func(t *testing.T, hosts int) []string {
 			before := mapping.Manifests(hosts)
 			return []string{"diff", "--access", write(t, "a.yaml", before), write(t, "b.yaml", strings.ReplaceAll(before, `"prefix":"/p`, `"prefix":"/q`))}
+		}, 1},
+		scenario{"diff of the renamed paths of one Ingress", func(t *testing.T, hosts int) []string {
+			return []string{"diff", write(t, "a.yaml", largeIngress(hosts, "v1")), write(t, "b.yaml", largeIngress(hosts, "v2"))}
+		}, 0},
+		scenario{"access diff of the renamed paths of one Ingress", func(t *testing.T, hosts int) []string {
+			return []string{"diff", "--access", "--allow-new-routes", write(t, "a.yaml", largeIngress(hosts, "v1")), write(t, "b.yaml", largeIngress(hosts, "v2"))}
+		}, 0},
+		scenario{"a failed test for each host", func(t *testing.T, hosts int) []string {
+			tests := "tests:\n"
+			for i := range hosts {
+				tests += fmt.Sprintf("- {request: {url: 'http://%s/missing'}, expect: {path: /missing}}\n", shapes.Hostname(i))
+			}
+			return []string{"test", write(t, "input.yaml", shapes.Shape{API: "httproute", TLS: "clear"}.Manifests(hosts)), "--tests", write(t, "tests.yaml", tests)}
 		}, 1},
 		scenario{"access diff of rewrites to one Service", func(t *testing.T, hosts int) []string {
 			service := regexp.MustCompile(`"service":"[^"]*"`)
