@@ -105,6 +105,15 @@ func limitTimelines() []timeline {
 		{"EnvoyShedsLoad", nil, only(pressure, "_x75 90x5")},
 		{"EnvoyShedsLoad", []string{warning}, ofChancery(map[string]string{pressure: "40x72 90 40x7", timeouts: firstBurst})},
 		{"EnvoyShedsLoad", nil, ofChancery(map[string]string{pressure: "40x80", timeouts: requests(60, 60)})},
+		// A peak between two scrapes leaves only a jump of the idle timeouts.
+		{"EnvoyShedsLoad", []string{warning}, ofChancery(map[string]string{pressure: "40x80", timeouts: firstBurst})},
+		{"EnvoyShedsLoad", []string{warning}, only(timeouts, laterBurst)},
+		{"EnvoyShedsLoad", []string{warning}, only(timeouts, "0+2x72 300+2x7")},
+		{"EnvoyShedsLoad", nil, only(timeouts, "5x72 9x7")},
+		{"EnvoyShedsLoad", nil, only(timeouts, "188x80")},
+		{"EnvoyShedsLoad", nil, only(timeouts, "_x74 60+60x6")},   // a new pod with ordinary timeouts
+		{"EnvoyShedsLoad", nil, only(timeouts, "0x73 60+60x6")},   // a backend begins to hang
+		{"EnvoyShedsLoad", nil, only(timeouts, "0+60x70 4200x9")}, // and recovers
 	}
 }
 

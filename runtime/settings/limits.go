@@ -16,9 +16,10 @@ func init() {
 	register(
 		number("max-connections", "0", "Maximum number of client connections. 0 derives it from the open file limit, and -1 removes the limit.",
 			-1, math.MaxInt32, func(s *Settings) *int { return &s.MaxConnections }),
-		number("envoy-max-heap-mib", "0", "Heap size in MiB near which Envoy rejects requests. 0 derives it from the memory limit, and -1 removes the limit.",
+		number("envoy-max-heap-mib", "0", "Heap size in MiB at which Envoy ends stalled streams. It needs 8% of room above that size. "+
+			"0 derives it from the memory limit, and -1 removes the limit.",
 			-1, math.MaxInt32, func(s *Settings) *int { return &s.EnvoyMaxHeapMiB }),
-		flag("keep-stalled-streams", "Do not end idle connections and large or silent streams when Envoy's heap is above 80% of its limit. "+
+		flag("keep-stalled-streams", "Do not end idle connections and large or silent streams when Envoy's heap is full, and reject requests at 98% of its limit. "+
 			"One team can then fill the heap for all. Set it where Envoy runs.",
 			func(s *Settings) *bool { return &s.KeepStalledStreams }),
 		duration("request-headers-timeout", "1m", "Time for a client to send the headers of a request. 0s removes the limit.",
@@ -61,6 +62,6 @@ func (s *Settings) setLimits(b *ir.Bootstrap, c capacity) {
 		b.MaxConnections = int64(c.files * 2 / 5)
 	}
 	if s.EnvoyMaxHeapMiB == 0 {
-		b.MaxHeapBytes = c.memory / 4 * 3 // Chancery and the validator share the container.
+		b.MaxHeapBytes = c.memory / 4 * 3 // Chancery, the validator and the heap's reserve share the rest.
 	}
 }

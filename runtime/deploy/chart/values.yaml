@@ -281,8 +281,8 @@ resources:
   limits:
     memory: 1536Mi
 
-# Do not end idle connections and large or silent streams when Envoy's heap is above 80% of its limit. One team can then fill the
-# heap for all. See docs/performance.md#when-one-team-fills-the-heap.
+# Do not end idle connections and large or silent streams when Envoy's heap is full, and reject requests at 98% of its limit.
+# One team can then fill the heap for all. See docs/performance.md#when-one-team-fills-the-heap.
 keepStalledStreams: false
 
 priorityClassName: ""

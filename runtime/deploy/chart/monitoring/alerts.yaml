@@ -162,7 +162,9 @@ groups:
       runbook_url: https://github.com/chancery-gateway/chancery/blob/main/docs/reference/alerts.md#chanceryenvoyatlimit
   - alert: ChanceryEnvoyShedsLoad
     # The heap can fill and empty between two scrapes, so this reads counters too. With usedonly, each counter appears with its
-    # first event, which increase() would miss. Idle timeouts are ordinary while the heap has room.
+    # first event, which increase() would miss. Idle timeouts are ordinary while the heap has room, and Envoy does not count apart
+    # those that a peak causes. A peak ends all quiet streams at once, so the last condition looks for a minute with at least ten
+    # timeouts, and twice as many as the six minutes around it. The offset waits for the next minute, because a lasting rise is no peak.
     expr: >-
       group by (namespace, job, instance) (
       (min_over_time(envoy_overload_envoy_resource_monitors_fixed_heap_pressure[5m]) >= 80 and envoy_overload_envoy_resource_monitors_fixed_heap_pressure offset 5m)
@@ -174,11 +176,15 @@ groups:
       or (envoy_listener_downstream_cx_overload_reject > 0 unless last_over_time(envoy_listener_downstream_cx_overload_reject[1h] offset 5m))
       or (increase(envoy_http_downstream_rq_idle_timeout[5m]) > 0
       or (envoy_http_downstream_rq_idle_timeout > 0 unless last_over_time(envoy_http_downstream_rq_idle_timeout[1h] offset 5m)))
-      and on (namespace, job, instance) max_over_time(envoy_overload_envoy_resource_monitors_fixed_heap_pressure[5m]) >= 80)
+      and on (namespace, job, instance) max_over_time(envoy_overload_envoy_resource_monitors_fixed_heap_pressure[5m]) >= 80
+      or max_over_time((sum by (namespace, job, instance) (envoy_http_downstream_rq_idle_timeout
+      - (last_over_time(envoy_http_downstream_rq_idle_timeout[1h] offset 1m) or 0 * envoy_http_downstream_rq_idle_timeout)))[5m:1m] offset 1m) >= 10
+      > sum_over_time((sum by (namespace, job, instance) (envoy_http_downstream_rq_idle_timeout
+      - (last_over_time(envoy_http_downstream_rq_idle_timeout[1h] offset 1m) or 0 * envoy_http_downstream_rq_idle_timeout)))[7m:1m]) * 2 / 3)
       and on (namespace, job, instance) chancery_ready
     labels: {severity: warning}
     annotations:
-      summary: 'Envoy on {{ $labels.instance }} has ended streams to free memory, or its heap stays above 80%. Any team can lose quiet streams. The runbook shows how to find the cause.'
+      summary: 'Envoy on {{ $labels.instance }} has ended streams as it does to free memory, or its heap stays above 80%. Any team can lose quiet streams. The runbook shows how to find the cause.'
       runbook_url: https://github.com/chancery-gateway/chancery/blob/main/docs/reference/alerts.md#chanceryenvoyshedsload
   - alert: ChanceryWebhookUnreachable
     # These are the API server's counters. Each appears with its first failure, which increase() would miss.

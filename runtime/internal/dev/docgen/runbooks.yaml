@@ -47,6 +47,7 @@ runbooks:
   EnvoyShedsLoad:
     meaning: |-
       In the last five minutes, Envoy has ended streams to free memory, or its heap has stayed above 80% of [its limit](operations.md#client-limits). Any team can then lose WebSockets, long polls and large downloads, because Envoy [ends what holds memory without progress](../performance.md#when-one-team-fills-the-heap).
+      A peak between two scrapes does not appear in the pressure, so the alert also fires on a jump of idle timeouts within one minute. A backend that falls silent on all its streams at once causes that too.
       If the heap is full during ordinary traffic, raise `resources.limits.memory`. Otherwise, find the backend for which Envoy holds the data.
 
       `chancery status` [lists those backends and their tenants](operations.md#envoys-heap) for the Envoy in its own pod, so run it in the pod that the alert names. In split mode, it cannot ask Envoy. Use these queries instead:
@@ -65,6 +66,8 @@ runbooks:
       The record `chancery:backend_tenant:info` has the tenant of each `envoy_cluster_name`. Open requests do not show the cause, because a healthy backend can have the most.
       Envoy counts idle connections, uploads that a route buffers, and most of a paused HTTP/2 download for no backend. If no backend stands out, search the [access log](monitoring.md#attribute-traffic) for the flags `SI` and `OM`. Those lines name the tenant whose streams Envoy has ended.
       A hung upload has status 408 there, and a reset stream can have status 0.
+
+      A stalled reader of the access log also fills the heap, because Envoy keeps the lines that it cannot write. The log then lacks recent requests, and `envoy_filesystem_write_total_buffered` grows in the pod's `/metrics`. Check the node's container runtime and disk, or the program that reads the log's pipe.
     commands: [chancery status, kubectl -n chancery top pods]
   WebhookUnreachable:
     meaning: A call of the API server failed in the last 30 minutes. Often a firewall or NetworkPolicy blocks the pods' port 9443.
