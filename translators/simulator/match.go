@@ -21,6 +21,8 @@ type normalizedRequest struct {
 	upgrade string
 	// brief is Request.Brief, and hidesValues is Request.HideValues.
 	brief, hidesValues bool
+	// index is nil unless Index.Simulate traces the request.
+	index *Index
 }
 
 // hides reports whether a description must omit the value of a condition, which can be a token.

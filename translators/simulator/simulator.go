@@ -9,7 +9,9 @@ import (
 )
 
 // Simulate traces the request through the program. It never fails: a rejection by Envoy is reported as an outcome.
-func Simulate(p *ir.Program, r Request) Trace {
+func Simulate(p *ir.Program, r Request) Trace { return simulateWith(nil, p, r) }
+
+func simulateWith(index *Index, p *ir.Program, r Request) Trace {
 	t := &Trace{Request: r}
 	if p == nil {
 		p = &ir.Program{}
@@ -56,6 +58,7 @@ func Simulate(p *ir.Program, r Request) Trace {
 	if status != 0 {
 		return t.end(Intercepted, status, reason)
 	}
+	x.index = index
 	if path := chain.HTTP.HealthPath; path != "" && x.target == path {
 		return t.end(Intercepted, 200, "the path is the healthPath of the port")
 	}
@@ -74,7 +77,7 @@ func routeRequest(p *ir.Program, chain *ir.HTTPChain, x *normalizedRequest, t *T
 	if rc == nil {
 		return t.end(NotFound, 404, fmt.Sprintf("route configuration %q does not exist", chain.RouteConfig))
 	}
-	vhost := pickVirtualHost(rc, x.authority, t)
+	vhost := pickVirtualHost(x.index.narrow(rc, x.authority), x.authority, t)
 	if vhost == nil {
 		return t.end(NotFound, 404, fmt.Sprintf("no virtual host has a domain for %q", x.authority))
 	}
@@ -162,13 +165,13 @@ func matchRoutes(p *ir.Program, h *ir.HTTPChain, vhost *ir.VirtualHost, x *norma
 	addCandidate := func(r *ir.Route, reason string) {
 		t.addCandidate(Candidate{Kind: "route", Name: r.Name, Match: x.describeMatch(&r.Match), Reason: reason, Origins: r.Origins})
 	}
-	for _, route := range vhost.Routes {
+	for _, route := range x.index.candidates(vhost, x) {
 		isDecided := t.Request.Brief && len(t.Outcomes) > 0 && remaining.size() == 0
 		if x.method == "CONNECT" || isDecided {
 			break
 		}
 		m := &route.Match
-		if t.Request.Brief && !matchesRequestLine(m, x) { // In a large table, most routes are for another host.
+		if t.Request.Brief && !matchesRequestLine(m, x) {
 			continue
 		}
 		matched, ok := matchPath(m, x.path)

@@ -26,6 +26,7 @@ import (
 type Predictor struct {
 	result  *translators.Result
 	program *ir.Program
+	index   *simulator.Index
 	gaps    []input.Gap
 	// patches are the changes of translators to Envoy's resources that can change a result. ignored names the translators whose
 	// changes are left out on purpose.
@@ -43,7 +44,7 @@ type Predictor struct {
 
 // NewPredictor returns a predictor for a result whose input has the gaps.
 func NewPredictor(r *translators.Result, gaps []input.Gap) *Predictor {
-	p := &Predictor{result: r, program: r.Effective(), gaps: gaps}
+	p := &Predictor{result: r, program: r.Effective(), index: &simulator.Index{}, gaps: gaps}
 	patches := xdswrites.NewIndex(r)
 	p.patches = patches.Select((*xdswrites.Patch).Undecides)
 	p.ignored = patches.Ignored()
@@ -128,7 +129,7 @@ func (p *Predictor) predict(r *Request, parsed simulator.Request, withAuthReques
 
 // predictTraced is predict for a request whose Gateway is resolved.
 func (p *Predictor) predictTraced(r *Request, parsed simulator.Request, withAuthRequest bool) *Prediction {
-	out := &Prediction{Trace: simulator.Simulate(p.program, parsed)}
+	out := &Prediction{Trace: p.index.Simulate(p.program, parsed)}
 	chain := p.filterChain(&out.Trace)
 	unseen := p.unseen(&out.Trace)
 	for _, c := range clientsOf(r, &out.Trace, chain) {
