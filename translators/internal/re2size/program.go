@@ -2,7 +2,9 @@
 package re2size
 
 import (
+	"maps"
 	"regexp/syntax"
+	"slices"
 	"unicode"
 )
 
@@ -56,6 +58,31 @@ func (p *Program) Size() uint32 {
 		return maxProgram
 	}
 	return uint32(p.flattened(p.first, p.start))
+}
+
+// UTF8Surplus returns a bound for the further instructions that re needs on an Envoy that compiles it as UTF-8, as 1.36 does.
+// It is meant for expressions whose only characters beyond ASCII come from ".", negated classes and case folding.
+func UTF8Surplus(re *syntax.Regexp) (surplus uint32) {
+	const perClass, perFoldedLetter = 7, 4
+	switch re.Op {
+	case syntax.OpAnyChar, syntax.OpAnyCharNotNL:
+		return perClass
+	case syntax.OpCharClass:
+		if len(re.Rune) > 0 && slices.Max(re.Rune) > unicode.MaxASCII {
+			return perClass
+		}
+	case syntax.OpLiteral:
+		for _, r := range re.Rune {
+			// K and S are also the Kelvin sign and the long s.
+			if r > unicode.MaxASCII || (re.Flags&syntax.FoldCase != 0 && (r == 'K' || r == 'S')) {
+				surplus += perFoldedLetter
+			}
+		}
+	}
+	for _, sub := range re.Sub {
+		surplus += UTF8Surplus(sub) * uint32(max(re.Min, re.Max, 1))
+	}
+	return surplus
 }
 
 // requiredPrefix cuts a leading "^literal" off.
@@ -295,7 +322,8 @@ func (b *builder) dominate(roots, seen map[int]bool) {
 	for changed := true; changed; {
 		changed = false
 		owner := map[int]int{}
-		for root := range roots {
+		// The result depends on the order. RE2 also visits the last steps of the expression first, which have the lowest numbers here.
+		for _, root := range slices.Sorted(maps.Keys(roots)) {
 			if !seen[root] {
 				continue
 			}
