@@ -36,6 +36,10 @@ func (c *Compiler) guardWasmRoutes(x *compilation) {
 	}
 }
 
+func (c *Compiler) guardOverlaps(x *compilation) {
+	x.update(c.attachments.GuardOverlaps(x.Admitted, x.Program))
+}
+
 func (c *Compiler) separateSessions(x *compilation) {
 	x.Program = c.sessions.Separate(x.Program)
 }

@@ -28,7 +28,7 @@ func TestTeamsHostLeavesTheDefaultCertificateToIngressRules(t *testing.T) {
 		"path of a hidden Mapping":          {"lab.example", "shop.test/admin => 404; shop.test/debug => 404; shop.test/cart" + web + "; x.apps.test/admin" + web, "shop.test" + web},
 		"challenges":                        {"lab.example", "pending.test/.well-known/acme-challenge/x" + next + "; x.test/.well-known/acme-challenge/x => 404", "pending.test => 404"},
 		"name of a rule":                    {"shop.test", "shop.test/ => 404; shop.test:1/ => 404", "shop.test => 404; x.apps.test" + web},
-		"name with a port":                  {"shop.test:8080", "shop.test/ => 404; shop.test:1/ => 404", "shop.test:8443 => 404"},
+		"name with a port":                  {"shop.test:8080", "shop.test/ => 421; shop.test:1/ => 421", "shop.test:8443 => 404"},
 		"wildcard":                          {"*.test", "shop.test:1/ => 404", "shop.test => 404; x.apps.test => 404"},
 		"part of a wildcard rule":           {"x.apps.test", "x.apps.test:1/ => 404", "X.apps.test:1 => 404; x.apps.test => 404; y.apps.test" + web},
 	} {

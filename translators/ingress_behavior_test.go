@@ -75,13 +75,13 @@ func TestClosedPathFollowsRegexesOfItsHost(t *testing.T) {
 	annotated := func(name, annotations, host, path string) string {
 		return manifestOf("Ingress", name+", annotations: {"+nginx+annotations+"}", ingressRule("chancery", host, path, "web"))
 	}
-	const open, closed = " => web.app:80", " => 503"
+	const open, closed, otherSpelling = " => web.app:80", " => 503", " => 403"
 	for _, pathType := range []string{"Prefix", "Exact", "ImplementationSpecific"} {
 		base := ingressBase + manifestOf("Ingress", "wide", ingressRule("chancery", "a.test", "/", "web")) +
 			manifestOf("Ingress", "longer", ingressRule("chancery", "a.test", "/admin/help", "web")) +
 			strings.Replace(annotated("admin", "auth-type: basic", "a.test", "/admin"), "Prefix", pathType, 1)
 		st := newScenario(t, base)
-		expectRoutes(t, st.last, "a.test/ADMIN"+open)
+		expectRoutes(t, st.last, "a.test/ADMIN"+otherSpelling)
 		for _, annotation := range []string{"use-regex: 'true'", "rewrite-target: /new"} {
 			_, r := st.edit(annotated("peer", annotation, "a.test", "/old"))
 			expectRoutes(t, r, "a.test/admin"+closed, "a.test/ADMIN"+closed, "a.test:80/Admins/x"+closed, "a.test/admin/help"+open, "a.test/x"+open)
@@ -93,7 +93,7 @@ func TestClosedPathFollowsRegexesOfItsHost(t *testing.T) {
 			annotated("peer", "use-regex: 'true'", "b.test", "/old"), annotated("peer", "use-regex: 'true', "+nginx+"canary: 'true'", "a.test", "/"),
 		} {
 			_, r := st.edit(peer)
-			expectRoutes(t, r, "a.test/admin"+closed, "a.test/ADMIN"+open)
+			expectRoutes(t, r, "a.test/admin"+closed, "a.test/ADMIN"+otherSpelling)
 		}
 		_, r := st.edit(annotated("other/peer", "use-regex: 'true'", "a.test", "/old"))
 		expectRoutes(t, r, "a.test/ADMIN"+closed)

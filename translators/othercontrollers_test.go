@@ -71,8 +71,8 @@ func TestHeaderCanaryGetsTheGuardsOfItsOriginal(t *testing.T) {
 		"own guard":         {more: own(list), want: "own"},
 		"own filter":        {copy: copied + auth},
 		"traffic setting":   {guard: "response: {status: 200}"},
-		"no split":          {original: rule(path, next)},
-		"two backends":      {copy: rule(path+", "+header, both)},
+		"no split":          {original: rule(path, next), want: "p"},
+		"two backends":      {copy: rule(path+", "+header, both), want: "p"},
 		"other backend":     {copy: rule(path+", "+header, "{name: third, port: 80}")},
 		"other port":        {original: rule(path, "{name: web, port: 80}, {name: next, port: 81, weight: 0}")},
 		"other path":        {copy: rule("path: {value: /admin/hook}, "+header, next)},
@@ -83,7 +83,7 @@ func TestHeaderCanaryGetsTheGuardsOfItsOriginal(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			kind := cmp.Or(c.kind, "HTTPRoute")
 			route := func(first string) string {
-				return routeOf(kind, "r", "rules: [{name: admin, "+first+"}, {name: copy, "+cmp.Or(c.copy, copied)+"}, {"+toWeb+", matches: [{headers: [{name: z, value: z}]}, {}]}]")
+				return routeOf(kind, "r", "rules: [{name: admin, "+first+"}, {name: copy, "+cmp.Or(c.copy, copied)+"}, {backendRefs: [{name: third, port: 80}], matches: [{headers: [{name: z, value: z}]}, {}]}]")
 			}
 			policy := policyManifest("p", kind+"/r, sectionName: admin", cmp.Or(c.guard, list))
 			st := newScenario(t, gatewayBase+gatewayWith(httpListener, "")+servicesNamed("next", "third")+policy+c.more+route(toWeb))

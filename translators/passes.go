@@ -30,6 +30,7 @@ func pipeline() []pass {
 		{"guard-wasm-routes", (*Compiler).guardWasmRoutes, emitTime},
 		{"confine-program", (*Compiler).confineProgram, emitTime},
 		{"guardrails", (*Compiler).checkGuardrails, guardrailsTime},
+		{"guard-overlaps", (*Compiler).guardOverlaps, emitTime},
 		{"close-unguarded", (*Compiler).closeUnguarded, emitTime},
 		{"close-unknown-clients", (*Compiler).closeUnknownClients, emitTime},
 		{"ignored-guards", (*Compiler).findIgnoredGuards, emitTime},

@@ -9,10 +9,10 @@ import (
 func TestHelpForARestrictedRewriteNamesTheWholePrefix(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ match, pattern, to, want string }{
-		"prefix itself":           {`/app/.*`, `^/app/`, `/`, "/app/actuator"},
-		"file type":               {`/app/.*\.css`, `^/app/`, `/`, "/app/actuator"},
-		"further segments":        {`/app/[a-z]+/[a-z]+/.+`, `^/app/`, `/`, "/app/actuator"},
-		"final slash":             {`/app/.*/`, `^/app/`, `/`, "/app/actuator"},
+		"prefix itself":           {`/app/.*`, `^/app/(\w+)$`, `/\1`, "/app/actuator"},
+		"file type":               {`/app/.*\.css`, `^/app/(.*\.css)`, `/\1`, "/app/actuator"},
+		"further segments":        {`/app/[a-z]+/[a-z]+/.+`, `^/app/([a-z/]+)$`, `/\1`, "/app/actuator"},
+		"final slash":             {`/app/.*/`, `^/app/(.*/)$`, `/\1`, "/app/actuator"},
 		"prefix from the rewrite": {`/app/[0-9]+`, `^/app`, `/actuator`, "/app"},
 		"segment of the match":    {`/app/v1(/.*)?`, `^/app`, `/actuator`, "/app/v1"},
 	} {
@@ -32,12 +32,12 @@ func TestHelpForARestrictedRewriteNamesTheWholePrefix(t *testing.T) {
 func TestListingOneExampleKeepsTheRewriteWarning(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ match, pattern, listed, want string }{
-		"one file":    {`/app/.*\.css`, `^/app/`, "/app/metrics/x.css", "/app/metrics"},
-		"one version": {`/.*`, `^/v[0-9]+/`, "/v1/metrics", "/v11/metrics"},
+		"one file":    {`/app/.*\.css`, `^/app/(.*\.css)`, "/app/metrics/x.css", "/app/metrics"},
+		"one version": {`/.*`, `^/v[0-9]+/(.*)`, "/v1/metrics", "/v11/metrics"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if got := rewriteHelp(t, c.match, c.pattern, "/", "/metrics, "+c.listed); !strings.HasPrefix(got, "add "+c.want+" to ") {
+			if got := rewriteHelp(t, c.match, c.pattern, `/\1`, "/metrics, "+c.listed); !strings.HasPrefix(got, "add "+c.want+" to ") {
 				t.Errorf("the help is %q, want the prefix %s", got, c.want)
 			}
 		})

@@ -53,7 +53,7 @@ func TestSharedServiceWithoutTheGuardsGetsAWarning(t *testing.T) {
 		name, host, backend, policies string
 		want                          []string
 	}{
-		{"guarded HTTPRoute", "a.test", toWeb, guard("HTTPRoute"), []string{"GRPCRoute"}},
+		{"inherited guard", "a.test", toWeb, guard("HTTPRoute"), nil},
 		{"guarded GRPCRoute", "a.test", toWeb, guard("GRPCRoute"), []string{"HTTPRoute"}},
 		{"equal guards", "a.test", toWeb, guard("HTTPRoute") + guard("GRPCRoute"), nil},
 		{"another Service", "a.test", toNext, guard("HTTPRoute"), nil},

@@ -36,6 +36,7 @@ type policyAttacher interface {
 	Apply(*snapshot.Snapshot, *ir.Program, []*ir.EndpointRequest) attach.Result
 	ApplyToUnserved(*snapshot.Snapshot, *ir.Program) *ir.Program
 	GuardModuleRoutes(*snapshot.Snapshot, *ir.Program) *ir.Program
+	GuardOverlaps(*snapshot.Snapshot, *ir.Program) (*ir.Program, []snapshot.Diagnostic)
 	RedirectFirst(*ir.Program) (*ir.Program, []snapshot.Diagnostic)
 	MatchEncodedQueries(*snapshot.Snapshot, *ir.Program) (*ir.Program, []snapshot.Diagnostic)
 	DropWrittenQueries(*ir.Program) *ir.Program

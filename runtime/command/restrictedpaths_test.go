@@ -20,11 +20,12 @@ func TestDiffReportsUncoveredRestrictedPaths(t *testing.T) {
 		"no client":                {edit(", ipAllow: [192.0.2.0/24]", ""), ""},
 		"exemption elsewhere":      {restrictedSite + policyFor("HTTPRoute", "shop", skip), ""},
 		"list for the whole route": {restrictedSite + policyFor("HTTPRoute", "root", skip+", ipAllow: [192.0.2.0/24]"), ""},
-		"rewrite by a pattern":     {restrictedSite + policyFor("HTTPRoute", "root", "rewrite: {pattern: '^/x/y/', substitution: /}"), "root.test/x/y/metrics"},
+		"pattern strips a prefix":  {restrictedSite + policyFor("HTTPRoute", "root", "rewrite: {pattern: '^/x/y/', substitution: /}"), ""},
+		"rewrite by a pattern":     {restrictedSite + policyFor("HTTPRoute", "root", "rewrite: {pattern: '^/x/y/', substitution: /debug/}"), "root.test/x/y/vars"},
 		"rewrite below the prefix": {restrictedSite + policyFor("HTTPRoute", "root", `rewrite: {pattern: '^/x/(.*\.css)$', substitution: '/\1'}`), "root.test/x/metrics/x.css"},
 		"harmless pattern":         {restrictedSite + policyFor("HTTPRoute", "root", `rewrite: {pattern: '^/x/([0-9]+\.css)$', substitution: '/\1'}`), ""},
-		"rewrite": {edit("[root.test], rules: [", "[root.test], rules: [{matches: [{path: {value: /x}}], backendRefs: [{name: web, port: 80}], "+
-			"filters: [{type: URLRewrite, urlRewrite: {path: {type: ReplacePrefixMatch, replacePrefixMatch: /}}}]}, "), "root.test/x/metrics"},
+		"filter strips a prefix": {edit("[root.test], rules: [", "[root.test], rules: [{matches: [{path: {value: /x}}], backendRefs: [{name: web, port: 80}], "+
+			"filters: [{type: URLRewrite, urlRewrite: {path: {type: ReplacePrefixMatch, replacePrefixMatch: /}}}]}, "), ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			enterRepository(t, "old.yaml", restrictedSite, "new.yaml", c.now)

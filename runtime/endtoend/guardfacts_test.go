@@ -190,8 +190,9 @@ func (g sampledGuard) testPrediction(t *testing.T) {
 	}
 }
 
+// A rule without a method match inherits the guard.
 func (g sampledGuard) testSharedHost(t *testing.T) {
-	for matches, want := range map[string]bool{"": !g.onlyLimits, "matches: [{method: {service: other}}], ": g.protectsAllPaths()} {
+	for matches, want := range map[string]bool{"": false, "matches: [{method: {service: other}}], ": g.protectsAllPaths()} {
 		calls := gatewayRoute("GRPCRoute", "calls", "", "http", "hostnames: [a.test]", "rules: [{"+matches+toWeb+"}]")
 		got := fmt.Sprint(evaluateVersions(t, g.guarded.with("calls", calls)).Diagnostics)
 		if strings.Contains(got, "CH-ATTACH-710") != want {

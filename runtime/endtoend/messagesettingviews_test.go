@@ -101,7 +101,6 @@ func TestScopeOfMessageSettings(t *testing.T) {
 		"a challenge keeps its backend":            {policyOn("p", "Mapping/acme Host/a", "response: {status: 503}"), "a.test:8080" + challenge, challenge, ""},
 		"a probe keeps its backend":                {policyOn("p", "Host/a", "response: {status: 503}"), "a.test:8080/ambassador/v0/check_alive", "/ambassador/v0/check_alive", ""},
 		"a hidden path has no other spelling":      {policyOn("p", allAdmins, "response: {status: 404}"), "a.test:8080//admin a.test:8081//admin", "403", ""},
-		"a rewrite to a dot segment is reported":   {policyOn("p", allAdmins, `rewrite: {pattern: '^/admin/?(.*)', substitution: '/public/\1'}`), "a.test:8080/admin/a", "/public/a", "CH-ATTACH-064"},
 		"a skip range has no host bits":            {join(guardSecret(guardKey), policyOn("p", allAdmins, withKey, "skipAuthenticationFrom: [192.0.2.7/3]")), "a.test:8081/admin", "/admin", "CH-ATTACH-001 spec.skipAuthenticationFrom[0]"},
 		"a denied response closes":                 {join(labelled(policyOn("p", allAdmins, "response: {status: 404}")), denyLabelled), adminURLs, "503", ""},
 		"a tenant cannot forge an identity":        {join(tenant, forTenant(withKey), tenantPolicy("p", setUser)), "t.test:8080/admin", "/", "CH-ATTACH-063 spec.requestHeaders"},

@@ -17,21 +17,22 @@ func TestRewriteWarningAgreesWithEnvoy(t *testing.T) {
 		kind, match, pattern, to string
 		delivers                 bool
 	}{
-		{regex, `/app/.*`, `^/app/`, `/`, true},
-		{regex, `/app/.*\.css`, `^/app/`, `/`, true},
-		{regex, `/app/.*\.(js|png)`, `^/app/`, `/`, true},
-		{regex, `/app/[^/]+/.+`, `^/app/`, `/`, true},
-		{regex, `/app/.*/`, `^/app/`, `/`, true},
-		{regex, `/app/[a-z]+/[a-z]+`, `^/app/`, `/`, true},
-		{regex, `/app/[a-z]+/[0-9]+`, `^/app/`, `/`, true},
-		{regex, `/app/(health|[a-z]+/[a-z]+/[a-z]+)`, `^/app/`, `/`, true},
+		// The restriction follows a rewrite that strips a literal prefix.
+		{regex, `/app/.*`, `^/app/`, `/`, false},
+		{regex, `/app/.*\.css`, `^/app/`, `/`, false},
+		{regex, `/app/.*\.(js|png)`, `^/app/`, `/`, false},
+		{regex, `/app/[^/]+/.+`, `^/app/`, `/`, false},
+		{regex, `/app/.*/`, `^/app/`, `/`, false},
+		{regex, `/app/[a-z]+/[a-z]+`, `^/app/`, `/`, false},
+		{regex, `/app/[a-z]+/[0-9]+`, `^/app/`, `/`, false},
+		{regex, `/app/(health|[a-z]+/[a-z]+/[a-z]+)`, `^/app/`, `/`, false},
 		{regex, `/app/[0-9]+`, `^/app`, `/actuator`, true},
 		{regex, `/static/(.*\.css)`, `/static/(.*\.css)`, `/\1`, true},
-		{regex, `(?i)/app(/|$)(.*)`, `(?i)^/app(/|$)(.*)`, `/\2`, true},
+		{regex, `(?i)/app(/|$)(.*)`, `(?i)^/app(/|$)(.*)`, `/\2`, false},
 		{regex, `/v[0-9]+/.*\.js`, `^/v[0-9]+`, ``, true},
 		{prefix, `/static`, `^/static/(.*\.css)$`, `/\1`, true},
 		{prefix, `/`, `^(.*)\.css$`, `\1`, true},
-		{prefix, `/app`, ``, `/`, true},
+		{prefix, `/app`, ``, `/`, false},
 		{prefix, `/app`, ``, `/actuator/app`, true},
 		{exact, `/app`, `^.*$`, `/actuator/health`, true},
 
@@ -72,7 +73,7 @@ func TestRewriteWarningAgreesWithEnvoy(t *testing.T) {
 	var paths []string
 	for _, start := range []string{"", "/app", "/static", "/v2"} {
 		for _, end := range strings.Fields(`/actuator /actuator/ /actuator/env /actuator/env/a /actuator/7 /actuator/a.css /actuator/a.js
-/actuator.css /7 /7/a.css /cart/actuator`) {
+/actuator.css /7 /7/a.css /cart/actuator /cart/7 /cart/ /cart/a/b /a.js`) {
 			paths = append(paths, start+end)
 		}
 	}

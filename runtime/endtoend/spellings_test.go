@@ -69,16 +69,17 @@ func TestOtherSpellingsDoNotBypassGuards(t *testing.T) {
 	}
 }
 
-func TestLongGuardedPathIsReported(t *testing.T) {
+func TestLongGuardedRegexIsReported(t *testing.T) {
 	base := manifests{"all": join(guardedSite{ports: []int{8080, 8081}}.listeners(), service("web", &backend{port: 1}),
-		routesAt("admin", strings.Repeat("/segment", 12)), policyOnEachKind("admin", officeOnly))}
+		object("Mapping", "admin", "hostname: mapping.test, prefix_regex: true, service: web, prefix: "+strings.Repeat("/segment+", 12)),
+		policyOn("admin", "Mapping/admin", officeOnly))}
 	open, plane := base.with("root", routesAt("root", "/")), newControlPlane(t, "", nil)
 	for i, c := range []struct {
 		input    manifests
 		warnings int
 	}{
 		{base, 0},
-		{open, len(routeKinds)},
+		{open, 1},
 		{open.with("module", inPlatformNamespace(object("Module", "ambassador", "config: {regex_max_size: 500}"))), 0},
 	} {
 		plane.serve(c.input.load(t))

@@ -88,6 +88,10 @@ type ValueMatch struct {
 	Invert bool      `json:"invert,omitempty"`
 	// IgnoreCase compares exact, prefix and suffix values without regard to case (used for :authority).
 	IgnoreCase bool `json:"ignoreCase,omitempty"`
+	// Within is the path for which Chancery has generated this regular expression on :path. Commands show it instead.
+	Within string `json:"-"`
+	// Plain is such a regular expression without the other spellings of the path.
+	Plain string `json:"-"`
 }
 
 // WeightedCluster is a backend with a relative weight, which is ignored if it is the only backend.

@@ -16,6 +16,9 @@ const (
 	delimiters = "!$&'()*+,:=@"
 )
 
+// AnyQuery ends a regular expression on the header :path whose start describes only the path.
+const AnyQuery = `(?:[?].*)?`
+
 // regexToken matches a slash, and the parts of a regular expression in which a slash cannot be replaced.
 var regexToken = regexp.MustCompile(`\\Q.*?(?:\\E|$)|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]\\])*\]|\\.|/`)
 

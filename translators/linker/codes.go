@@ -58,10 +58,9 @@ var (
 			"if it validates client certificates, or if its maximum TLS version is below 1.3. "+
 			"The same happens if a UDP listener has the port, or if a tenant's listener shares the port of a Gateway without HTTP/3.",
 		"Bind the Host only to a TCP Listener, or remove the setting.")
-	codeGuardsOfOnePort = snapshot.Notice.Code("CH-LINK-044", "A Host's guards cover only one port",
-		"A Host whose hostname has a port receives only the requests whose Host header has that port. A client can omit or change the port. "+
-			"A wildcard Host then serves the name's Mappings without the RoutePolicy, client certificate check or insecure action Reject of the first Host.",
-		"Remove the port from the hostname. If the name must stay open on other ports, create a Host for it without a port.")
+	_ = snapshot.Notice.Code("CH-LINK-044", "A Host's guards cover only one port",
+		"This code is no longer reported. It meant that a wildcard Host served the name of a guarded Host without its port. Such a request gets 421.",
+		"Upgrade Chancery.")
 	codeMatchTaken = snapshot.Conflict.Code("CH-LINK-015", "Match already claimed",
 		"An Ingress and another object claim the same host and path. The oldest claim receives all requests.",
 		"Change the host or path of one of them.")

@@ -203,6 +203,11 @@ func (p *httpPlan) planTLSConfig(name string, hosts, guests []*ir.HostFragment) 
 			}
 		}
 	}
+	onOnePort := filter(hosts, func(h *ir.HostFragment) bool {
+		wider := p.widerOnOtherPorts(h)
+		return wider != nil && own[wider.Domain] && p.topology.targeted.guarded(h)
+	})
+	foreign = append(foreign, namesOf(onOnePort)...)
 	plan.isolateHosts = len(excluded) > 0
 	if !own["*"] {
 		foreign = append(foreign, "*")
@@ -236,10 +241,12 @@ func (p *httpPlan) planClear() {
 		}
 	}
 	open := func(h *ir.HostFragment) bool { return h.Closed == "" && h.Insecure == ir.InsecureRoute }
+	onOnePort := filter(p.hosts, p.losesGuardsInClearText)
+	plan.addMisdirected(namesOf(onOnePort))
 	plan.addPortDomains()
 	excluded := slices.DeleteFunc(slices.Clone(p.hosts), func(h *ir.HostFragment) bool {
 		if h.Domain != h.SNI {
-			return true
+			return !slices.Contains(onOnePort, h)
 		}
 		return h.Closed == "" && preludeFor(p.listener.Security, h.Insecure, p.listener.Chain, false) == preludeNone
 	})

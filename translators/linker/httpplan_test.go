@@ -140,18 +140,6 @@ func TestWildcardHostIsNotReachedByNamingAPort(t *testing.T) {
 	}, hostsOf("/clear"))
 }
 
-func TestGuardsOfOnePortAreReportedOnlyIfTheNameStaysOpen(t *testing.T) {
-	t.Parallel()
-	a, wide := host("gw/a", "a.test:8443", secured("c")), host("gw/wide", "*", secured("c"))
-	policy := guard("Host", "gw/a")
-	runScenarios(t, map[string]scenario{
-		"open":                   {input{httpListener(), a, wide, policy}, "warning CH-LINK-044 Host/gw/a"},
-		"the host is closed":     {input{httpListener(), with(a, closedHost), wide, policy}, ""},
-		"the wildcard is closed": {input{httpListener(), a, with(wide, closedHost), policy}, ""},
-		"HTTP/3":                 {input{httpsListener(overQUIC), a, wide, policy}, ""},
-	}, reports)
-}
-
 func TestTwinForAPortChangesOnlyTheRequiredHost(t *testing.T) {
 	t.Parallel()
 	others := []ir.ValueMatch{

@@ -1,12 +1,10 @@
 package linker
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -76,41 +74,46 @@ func (p *configPlan) excludeWildcards(excluded []*ir.HostFragment, serves func(*
 		}
 		var last *hostPlan
 		for _, w := range index.Covering(r.SNI) {
-			if w.domain != r.SNI && w.host != last {
+			if w.domain != r.SNI && w.domain != r.Domain && w.host != last {
 				w.host.exclusions, last = append(w.host.exclusions, l.misdirectedRoute(r.SNI, t)), w.host
 			}
 		}
 	}
 }
 
-// reportGuardsOfOnePort warns about a host such as "a.test:8443" if a wildcard serves "a.test" without its guards. The name stays
-// open, because that can be intended: a public site can have a port for administrators.
-func (p *httpPlan) reportGuardsOfOnePort(allowsClearText bool) {
-	lf := p.listener
-	if lf.UDP { // Its hosts are reported on their TCP listener.
-		return
+// widerOnOtherPorts returns the wildcard host that serves the name of a host such as "a.test:8443" on other ports, or nil.
+// A host for "a.test" itself keeps the name open on purpose: a public site can have a port for administrators.
+func (p *httpPlan) widerOnOtherPorts(h *ir.HostFragment) *ir.HostFragment {
+	if h.Domain == h.SNI {
+		return nil
 	}
-	onlyTLS := lf.TLS && lf.Security == ir.SecuritySecure
-	for _, h := range p.hosts {
-		if h.Domain == h.SNI || h.Closed != "" {
-			continue
-		}
-		wider := narrowest(indexHosts(filter(p.index.Covering(h.SNI), func(o *ir.HostFragment) bool { return o.Domain == o.SNI })), h.SNI)
-		if wider == nil || wider.SNI == h.SNI || wider.Closed != "" {
-			continue
-		}
-		own, other := preludeFor(lf.Security, h.Insecure, lf.Chain, false), preludeFor(lf.Security, wider.Insecure, lf.Chain, false)
-		servedInClear := allowsClearText && !onlyTLS && other != preludeRedirectAll && other != preludeRejectAll
-		servedOverTLS := lf.TLS && h.TLS != nil && wider.TLS != nil && tlsIdentity(h.TLS) == tlsIdentity(wider.TLS)
-		needsTLS := h.Demanding || h.Insecure == ir.InsecureReject
-		skipsTLS := needsTLS && servedInClear && own != preludeNone && other == preludeNone
-		skipsPolicy := p.topology.targeted.guarded(h) && (servedInClear || servedOverTLS)
-		if skipsTLS || skipsPolicy {
-			p.report(h, snapshot.Warning, codeGuardsOfOnePort, "spec.hostname",
-				fmt.Sprintf("on listener %s, %s serves %q without this Host's guards if a request omits the port", lf.Name, nameOf(wider.Origin), h.SNI),
-				"remove the port from the hostname, or create a Host for the name without a port")
-		}
+	wider := narrowest(indexHosts(filter(p.index.Covering(h.SNI), func(o *ir.HostFragment) bool { return o.Domain == o.SNI })), h.SNI)
+	if wider == nil || wider.SNI == h.SNI || wider.Closed != "" {
+		return nil
 	}
+	return wider
+}
+
+// losesGuardsInClearText reports whether a wildcard would serve the host's name without its guards if a request omits the port.
+func (p *httpPlan) losesGuardsInClearText(h *ir.HostFragment) bool {
+	lf, wider := p.listener, p.widerOnOtherPorts(h)
+	if wider == nil {
+		return false
+	}
+	own, other := preludeFor(lf.Security, h.Insecure, lf.Chain, false), preludeFor(lf.Security, wider.Insecure, lf.Chain, false)
+	needsTLS := h.Demanding || h.Insecure == ir.InsecureReject
+	skipsTLS := needsTLS && own != preludeNone && other == preludeNone
+	isServed := other != preludeRedirectAll && other != preludeRejectAll
+	return skipsTLS || (isServed && p.topology.targeted.guarded(h))
+}
+
+// namesOf returns the sorted names of the hosts, without their ports.
+func namesOf(hosts []*ir.HostFragment) (names []string) {
+	for _, h := range hosts {
+		names = append(names, h.SNI)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // misdirectedRoute returns the 421 route for a wildcard followed by any port. The route keeps its pointer while it is in use.

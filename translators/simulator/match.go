@@ -193,6 +193,9 @@ func mismatch(m *ir.Match, x *normalizedRequest) string {
 }
 
 func (x *normalizedRequest) explainValue(what string, m *ir.ValueMatch, values []string) string {
+	if m.Within != "" {
+		return fmt.Sprintf("the path is not within %q", m.Within)
+	}
 	switch what {
 	case "header :method":
 		what = "method"
@@ -260,6 +263,10 @@ func (x *normalizedRequest) describeMatch(m *ir.Match) string {
 	}
 	for i := range m.Headers {
 		h := &m.Headers[i]
+		if h.Within != "" {
+			fmt.Fprintf(&b, ", within %q", h.Within)
+			continue
+		}
 		name := "header " + h.Name
 		switch h.Name {
 		case ":method":

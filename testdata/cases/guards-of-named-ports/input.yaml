@@ -1,5 +1,5 @@
-# The guards of a Host with a port cover only that port. The name stays open, and mtls and office get a warning. There is none for
-# plain, which has no guards, for both, whose name has a second Host, or for inner, whose wildcard serves no clear text.
+# The name of a guarded Host with a port gets 421 on the wildcard Host, as for mtls and office. That does not apply to
+# plain, which has no guards, to both, whose name has a second Host, or to inner, whose wildcard serves no clear text.
 {apiVersion: getambassador.io/v3alpha1, kind: Listener, metadata: {name: tcp, namespace: default}, spec: {port: 8443, protocol: HTTPS, securityModel: XFP, hostBinding: {namespace: {from: ALL}}}}
 ---
 {apiVersion: getambassador.io/v3alpha1, kind: Host, metadata: {name: star, namespace: default}, spec: {hostname: "*", tlsSecret: {name: cert}, requestPolicy: {insecure: {action: Route}}}}

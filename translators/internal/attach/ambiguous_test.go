@@ -26,7 +26,7 @@ func TestSpellingsOfAPath(t *testing.T) {
 		{ir.Match{PathKind: ir.PathRegex, Path: `/u/[^/]+/keys`}, "//u/7//keys /u%2F7/keys;x", "/u/7/8/keys /u/7/key"},
 		{ir.Match{PathKind: ir.PathRegex, Path: `\/a|/b`}, "//a //b /a;x", "//c /ab"},
 	} {
-		r := ambiguousRoute(c.match, 1000)
+		r := ambiguousRoute(c.match, 1000, false)
 		if r == nil || r.Direct.Status != 403 || r.Match.PathKind != ir.PathRegex {
 			t.Fatalf("%+v: got %+v", c.match, r)
 		}
@@ -49,7 +49,7 @@ func TestSpellingsOfAHost(t *testing.T) {
 		{ir.ValuePrefix, "a.test:", "a.test. a.test.:80", "a.testing"},
 		{ir.ValueSuffix, ".a.test", "b.a.test. c.b.a.test:80", "a.test ba.test"},
 	} {
-		headers := ambiguousRoute(ir.Match{PathKind: ir.PathPrefix, Path: "/", Headers: []ir.ValueMatch{{Name: ":authority", Kind: c.kind, Value: c.host}}}, 1000).Match.Headers
+		headers := ambiguousRoute(ir.Match{PathKind: ir.PathPrefix, Path: "/", Headers: []ir.ValueMatch{{Name: ":authority", Kind: c.kind, Value: c.host}}}, 1000, false).Match.Headers
 		for want, hosts := range map[bool]string{true: c.rejected, false: c.others} {
 			for host := range strings.FieldsSeq(hosts) {
 				if matchesWhole(headers[len(headers)-1].Value, host) != want {
@@ -74,6 +74,7 @@ func TestRejectAmbiguous(t *testing.T) {
 		})
 	}
 	admin, root := prefix("/admin", auth), prefix("/")
+	long := strings.Repeat("/a", 30)
 	// In want, "!" is an added rejection.
 	for name, c := range map[string]struct {
 		routes   []*ir.Route
@@ -96,11 +97,12 @@ func TestRejectAmbiguous(t *testing.T) {
 		"a Wasm module's 200":          {[]*ir.Route{responding("/ok", 200), root}, "/ok /", 0},
 		"the gateway's 404":            {[]*ir.Route{responding("/gone", 404).Because(ir.ReasonInvalidRoute), root}, "/gone /", 0},
 		"a rejected spelling":          {[]*ir.Route{prefix("//a").Closed(400, true), root}, "//a /", 0},
-		"a 404 above the limit":        {[]*ir.Route{responding(strings.Repeat("/a", 30), 404), root}, strings.Repeat("/a", 30) + " /", 1},
+		"a 404 for a long path":        {[]*ir.Route{responding(long, 404), root}, long + " ! /", 0},
 		"a feature, not a guard":       {[]*ir.Route{prefix("/cart", &ir.Feature{SessionPersistence: &ir.SessionPersistence{Cookie: "s"}}), root}, "/cart /", 0},
 		"a wider route of other hosts": {[]*ir.Route{onHost(admin, "a.test"), onHost(root, "b.test")}, "/admin /", 0},
 		"a guarded host":               {[]*ir.Route{onHost(prefix("/", auth), "a.test"), root}, "/ ! /", 0},
-		"a regex above the limit":      {[]*ir.Route{prefix(strings.Repeat("/a", 30), auth), root}, strings.Repeat("/a", 30) + " /", 1},
+		"a regex above the limit":      {[]*ir.Route{forwarding(ir.PathRegex, long+"+", mappingRef).WithFeatures(auth), root}, long + "+ /", 1},
+		"a long path":                  {[]*ir.Route{prefix(long, auth), root}, long + " ! /", 0},
 	} {
 		p, diagnostics := new(Stage).RejectAmbiguous(&ir.Program{RouteConfigs: []*ir.RouteConfig{{VirtualHosts: []*ir.VirtualHost{{Routes: c.routes}}}}})
 		var got []string

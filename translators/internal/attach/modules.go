@@ -15,7 +15,7 @@ func (s *Stage) GuardModuleRoutes(objects *snapshot.Snapshot, program *ir.Progra
 	if len(s.byTarget) == 0 {
 		return program
 	}
-	p := &pass{Stage: s, snapshot: objects}
+	p := &pass{Stage: s, snapshot: objects, linked: program}
 	return s.modules.Routes(program, func(t *ir.RouteTable[int]) {
 		if !t.Changed && t.State == s.updates {
 			return
@@ -43,6 +43,7 @@ func (p *pass) guardModuleRoute(h *ir.VirtualHost, r *ir.Route, inherited []laye
 		return r
 	}
 	guarded := p.withGuards(r, layers).route
+	p.restrictRewrittenPaths(guarded)
 	if guarded.Direct == r.Direct && reflect.DeepEqual(guarded.Features, r.Features) && reflect.DeepEqual(guarded.Filters, r.Filters) {
 		return r
 	}

@@ -11,8 +11,46 @@ import (
 
 // CodeRestrictedRewrite warns about a rewrite that bypasses restrictedPaths.
 var CodeRestrictedRewrite = snapshot.Notice.Code("CH-ATTACH-120", "A rewrite reaches a restricted path",
-	"restrictedPaths compares the client's path. The route rewrites a path that is not restricted to a restricted one, so any of its clients reaches that.",
+	"restrictedPaths compares the client's path, and follows only a rewrite that strips a literal prefix. This route has another rewrite, "+
+		"which turns a path that is not restricted into a restricted one, so any of its clients reaches that.",
 	"Add the prefix that the warning's help names to restrictedPaths.prefixes in any RoutePolicy of the route, or change the rewrite.")
+
+// restrictRewrittenPaths adds /shop/metrics to a restriction of /metrics, if the route strips /shop. The caller must own r.
+func (p *pass) restrictRewrittenPaths(r *ir.Route) {
+	if !slices.ContainsFunc(r.Features, isRestriction) {
+		return
+	}
+	moves := rewriteOf(r).moves()
+	r.Features = ir.Replace(r.Features, func(f *ir.Feature) *ir.Feature {
+		if !isRestriction(f) {
+			return f
+		}
+		added := strippedTo(f.RestrictedPaths, moves, p.linked.Bootstrap.RegexLimit())
+		if len(added) == 0 {
+			return f
+		}
+		out := *f
+		out.RestrictedPaths = &ir.RestrictedPaths{Prefixes: slices.Concat(f.RestrictedPaths.Prefixes, added), Allow: f.RestrictedPaths.Allow}
+		return &out
+	})
+}
+
+func isRestriction(f *ir.Feature) bool { return f != nil && f.RestrictedPaths != nil }
+
+// strippedTo returns the unrestricted prefixes that become restricted ones when a move strips their start.
+func strippedTo(restricted *ir.RestrictedPaths, moves []prefixMove, limit uint32) (prefixes []string) {
+	for _, move := range moves {
+		for _, prefix := range restricted.Prefixes {
+			path, isBelow := move.clientPath(prefix)
+			m, isValid := ir.RestrictedMatch(path)
+			isNew := isBelow && move.stripsPrefix() && !restricted.Covers(path)
+			if isNew && isValid && fitsWithQuery(m.PathSpellings(), limit) { // Otherwise checkRestrictedRewrite warns.
+				prefixes = append(prefixes, path)
+			}
+		}
+	}
+	return prefixes
+}
 
 func (p *pass) checkRestrictedRewrite(a *attachedRoute) {
 	path, forwarded := a.route.RewrittenToRestricted()

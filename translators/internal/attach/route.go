@@ -22,6 +22,8 @@ type attachedRoute struct {
 	route       *ir.Route
 	backends    []*backend
 	diagnostics []snapshot.Diagnostic
+	// replaced is set if a policy has closed the route, or given it a fixed response.
+	replaced *destination
 	// used is set while the current pass refers to the result.
 	used bool
 }
@@ -43,7 +45,11 @@ func (p *pass) attach(r *ir.Route, allLayers, settings []layer) *attachedRoute {
 	p.applyHeaders(a)
 	if a.route.Forward != nil && len(r.Origins) > 0 {
 		p.applySettings(a)
+		p.restrictRewrittenPaths(a.route)
 		p.checkRestrictedRewrite(a)
+	}
+	if a.route.Forward == nil && r.Forward != nil {
+		a.replaced = &destination{r, servicesIn(p.linked, r.Forward)}
 	}
 	return a
 }

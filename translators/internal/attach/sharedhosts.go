@@ -13,7 +13,8 @@ import (
 )
 
 var codeOtherKindUnguarded = snapshot.Notice.Code("CH-ATTACH-710", "HTTPRoute and GRPCRoute reach the same pods with different guards",
-	"An HTTPRoute and a GRPCRoute share a host and a Service or its pods, and one lacks a guard of the other. A client selects the route with its path and Content-Type.",
+	"An HTTPRoute and a GRPCRoute share a host and a Service or its pods, and one lacks a guard of the other. A client selects the route with its path and Content-Type. "+
+		"Only a GRPCRoute's rule without a method match inherits guards, from the HTTPRoute's rule for / with the same Service.",
 	"Add both routes to the targetRefs of the guard's policy, or give them different pods or hostnames.")
 
 // missingGuard is a kind of guard that one route to a Service has and another lacks.
@@ -160,7 +161,7 @@ func lackedGuard(r, other *ir.Route) string {
 			_, got := f.Config()
 			return reflect.DeepEqual(got, want) && slices.Equal(f.SkipFrom, guard.SkipFrom)
 		}
-		if wouldProtect(guard.Traits(), r) && !slices.ContainsFunc(r.Features, isEqual) {
+		if wouldProtect(guard.Traits(), r) && !hasGuard(r.Features, guard) && !slices.ContainsFunc(r.Features, isEqual) {
 			return kind
 		}
 	}

@@ -6,40 +6,53 @@ import (
 	"regexp/syntax"
 	"slices"
 	"strings"
+	"sync"
 
+	"github.com/chancery-gateway/chancery/translators/internal/re2match"
 	"github.com/chancery-gateway/chancery/translators/internal/re2size"
 	"github.com/chancery-gateway/chancery/translators/internal/routecache"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// spellingCache holds the results of ambiguousRoute for one size limit, so that all hosts with a route share its rejection.
+// spellingCache holds the rejections for one size limit, so that all hosts with a route share them.
 type spellingCache struct {
 	limit  uint32
-	routes routecache.Cache[*ir.Route]
+	routes routecache.Cache[*rejections]
 }
 
-func (c *spellingCache) rejection(r *ir.Route) *ir.Route {
-	rejection, ok := c.routes.Entries[r]
-	if !ok {
-		rejection = ambiguousRoute(r.Match, c.limit)
-		c.routes.Entries[r] = rejection
+// rejections are the routes that reject the spellings of one route. Each is made on first use, and is nil if it is too large.
+type rejections struct {
+	// ofSlashes is for every wider route. ofAll adds the spellings that only some backends accept, so it is for the same Service.
+	ofSlashes, ofAll, ofDotSegments func() *ir.Route
+}
+
+func (c *spellingCache) of(r *ir.Route) *rejections {
+	if c.routes.Entries[r] == nil {
+		limit := c.limit
+		c.routes.Entries[r] = &rejections{
+			ofSlashes:     sync.OnceValue(func() *ir.Route { return ambiguousRoute(r.Match, limit, false) }),
+			ofAll:         sync.OnceValue(func() *ir.Route { return ambiguousRoute(r.Match, limit, true) }),
+			ofDotSegments: sync.OnceValue(func() *ir.Route { return dotSegmentRoute(r, limit) }),
+		}
 	}
-	return rejection
+	return c.routes.Entries[r]
 }
 
-// ambiguousRoute returns a route that rejects every spelling of the path and host that m matches.
-// It returns nil if that needs a regular expression above the size limit.
-func ambiguousRoute(m ir.Match, limit uint32) *ir.Route {
+// ambiguousRoute returns a route that rejects the spellings of the path and host that m matches. With all, that includes letter
+// case, a final slash and the query. It returns nil if that needs a regular expression above the size limit.
+func ambiguousRoute(m ir.Match, limit uint32, all bool) *ir.Route {
+	m.Headers = slices.Clone(m.Headers)
 	if !matchesAllPaths(&m) {
-		m.PathKind, m.Path, m.IgnoreCase = ir.PathRegex, m.PathSpellings(), false
-		if !fits(m.Path, limit) {
+		patterns := pathPatterns(&m, limit, all)
+		if patterns == nil {
 			return nil
 		}
+		m.PathKind, m.Path, m.IgnoreCase = ir.PathRegex, patterns[0], false
+		m.Headers = append(m.Headers, onTarget(patterns[1:]...)...)
 	}
 	if i := hostNameAt(&m); i >= 0 {
 		host := m.Headers[i]
 		pattern := `(?i)` + regexp.QuoteMeta(strings.TrimSuffix(host.Value, ":")) + `\.?(?::.*)?`
-		m.Headers = slices.Clone(m.Headers)
 		if host.Kind == ir.ValueSuffix {
 			pattern, m.Headers = ".*"+pattern, slices.Delete(m.Headers, i, i+1)
 		} else { // requests for other hosts do not run the regular expression
@@ -50,8 +63,138 @@ func ambiguousRoute(m ir.Match, limit uint32) *ir.Route {
 		}
 		m.Headers = append(m.Headers, ir.ValueMatch{Name: host.Name, Kind: ir.ValueRegex, Value: pattern})
 	}
+	if all {
+		m = withQuerySpellings(m, limit)
+	}
+	return rejectionOf(m)
+}
+
+func rejectionOf(m ir.Match) *ir.Route {
 	m.Fraction = nil
 	return (&ir.Route{Name: ir.AmbiguousRouteName, Match: m, Origins: []ir.Origin{}}).Closed(http.StatusForbidden, true).Because(ir.ReasonAmbiguous)
+}
+
+// targetHeader is the path with its query.
+const targetHeader = ":path"
+
+// onTarget turns regular expressions for a path into header conditions, because a match has only one path.
+func onTarget(patterns ...string) (conditions []ir.ValueMatch) {
+	for _, pattern := range patterns {
+		conditions = append(conditions, ir.ValueMatch{Name: targetHeader, Kind: ir.ValueRegex, Value: pattern + ir.AnyQuery})
+	}
+	return conditions
+}
+
+// finalSlashes matches what a backend can read as a final slash, or nothing.
+const finalSlashes = `(?:(?:/|%2f|%5c)(?:;[^/]*)?)*`
+
+// negatesLetters finds a class such as [^a-z], which matches fewer characters if case is ignored.
+var negatesLetters = regexp.MustCompile(`\[\^[^\]]*[A-Za-z]`)
+
+// pathPatterns returns regular expressions that all match each spelling of the path of m, or nil if one is too large.
+// With all, the spellings include letter case and a final slash.
+func pathPatterns(m *ir.Match, limit uint32, all bool) []string {
+	paths := ir.Match{PathKind: m.PathKind, Path: m.Path, IgnoreCase: m.IgnoreCase || all}
+	if m.PathKind == ir.PathRegex {
+		pattern := paths.PathSpellings()
+		if all && negatesLetters.MatchString(m.Path) {
+			pattern = "(?:" + pattern + "|(?i)" + pattern + ")"
+		} else if all {
+			pattern = "(?i)" + pattern
+		}
+		if fitsWithQuery(pattern, limit) {
+			return []string{pattern}
+		}
+		paths = literalPath(m)
+		paths.IgnoreCase = paths.IgnoreCase || all
+		if paths.PathKind == ir.PathRegex && fits(pattern, limit) { // It cannot be cut into pieces.
+			return []string{pattern}
+		} else if paths.PathKind == ir.PathRegex {
+			return nil
+		}
+	}
+	return inPieces(paths.Path, true, true, limit, func(text string, isFirst, isLast bool) string {
+		piece := ir.Match{PathKind: ir.PathPrefix, Path: text, IgnoreCase: paths.IgnoreCase}
+		if isLast {
+			piece.PathKind = paths.PathKind
+		}
+		pattern := piece.PathSpellings()
+		if all && piece.PathKind == ir.PathExact {
+			pattern += finalSlashes
+		}
+		if !isFirst {
+			pattern = ".*" + pattern
+		}
+		return pattern
+	})
+}
+
+// maxOverlap is the number of characters on each side of a cut that both pieces have.
+const maxOverlap = 12
+
+// inPieces returns the pattern for a text, or those for pieces of it if that exceeds the limit. A value must then contain each
+// piece. The pieces overlap, so that an unrelated value rarely does.
+func inPieces(text string, isFirst, isLast bool, limit uint32, patternOf func(text string, isFirst, isLast bool) string) []string {
+	if pattern := patternOf(text, isFirst, isLast); fitsWithQuery(pattern, limit) {
+		return []string{pattern}
+	}
+	runes := []rune(text)
+	if len(runes) < 2 {
+		return nil
+	}
+	middle, overlap := len(runes)/2, min(len(runes)/6, maxOverlap)
+	start := inPieces(string(runes[:middle+overlap]), isFirst, false, limit, patternOf)
+	end := inPieces(string(runes[middle-overlap:]), false, isLast, limit, patternOf)
+	if start == nil || end == nil {
+		return nil
+	}
+	return append(start, end...)
+}
+
+// queryRoom is the size of ir.AnyQuery, and a few instructions by which RE2 can exceed the computed size.
+const queryRoom = 24
+
+// fitsWithQuery reports whether every supported Envoy accepts the pattern, also with ir.AnyQuery after it.
+func fitsWithQuery(pattern string, limit uint32) bool {
+	re, err := syntax.Parse(pattern, syntax.Perl)
+	if err != nil {
+		return false
+	}
+	program, reserved := re2size.Compile(re), re2size.UTF8Surplus(re)+queryRoom
+	limit = max(limit, ir.MinRegexLimit)
+	return program.Bound()+reserved <= limit || program.Size()+reserved <= limit
+}
+
+// dotSegmentRoute returns a route that rejects /pub../admin if r would forward that as /public/../admin, or nil. Envoy removes
+// dot segments before it routes, so only a rewrite of a prefix that ends within a segment makes one.
+func dotSegmentRoute(r *ir.Route, limit uint32) *ir.Route {
+	w := rewriteOf(r)
+	if w == nil || strings.HasSuffix(w.start, "/") || !strings.Contains(w.apply(w.start+"../x"), "/../x") {
+		return nil
+	}
+	m := r.Match
+	if m.PathKind == ir.PathRegex && !re2match.Full(m.Path, w.start+"../x") {
+		return nil
+	}
+	// The prefix spares other requests the regular expression, which then only has to find the end of the segment.
+	start := ir.ValueMatch{Name: targetHeader, Kind: ir.ValuePrefix, Value: w.start + ".", IgnoreCase: m.IgnoreCase || w.pattern != nil}
+	m.Headers = append(slices.Clip(m.Headers), start)
+	end := []rune(w.start)
+	end = end[max(len(end)-int(limit/4), 0):]
+	m.PathKind, m.Path, m.IgnoreCase = ir.PathRegex, `(?i).*`+regexp.QuoteMeta(string(end))+`\.\.?(?:(?:[/;]|%2f|%5c).*)?`, false
+	return rejectionOf(m)
+}
+
+// leavesDirectory reports whether a dot segment would lead out of the directory to which r rewrites, unlike one after "/".
+func leavesDirectory(r *ir.Route) bool {
+	if regex := r.Forward.RegexRewrite; regex != nil {
+		directory := regex.Substitution
+		if lastGroup := strings.LastIndex(directory, `\`); lastGroup >= 0 {
+			directory = directory[:lastGroup]
+		}
+		return strings.Trim(directory, "/") != ""
+	}
+	return len(*r.Forward.PrefixRewrite) > 1 && strings.HasSuffix(*r.Forward.PrefixRewrite, "/")
 }
 
 func matchesAllPaths(m *ir.Match) bool {
@@ -62,7 +205,7 @@ func matchesAllPaths(m *ir.Match) bool {
 // misses "a.test." and either "a.test" or "a.test:80". A regular expression chooses its own spellings.
 func hostNameAt(m *ir.Match) int {
 	for i, h := range m.RequiredHosts() {
-		if h.Regex {
+		if h.Regex || strings.HasSuffix(h.Name, ".") {
 			continue
 		}
 		requiresAnyPort := h.Port == ir.AnyPort && h.Possible == ir.WithPort

@@ -9,7 +9,7 @@ import (
 
 func TestOnlyALastingProtectionWarnsAboutTheSizeOfItsRejection(t *testing.T) {
 	t.Parallel()
-	long := forwarding(ir.PathPrefix, strings.Repeat("/a", 30), mappingRef)
+	long := forwarding(ir.PathRegex, strings.Repeat("/a+", 30), mappingRef)
 	longHost := forwarding(ir.PathPrefix, "/", mappingRef).WithFeatures(passwordGuard)
 	longHost.Match.Headers = []ir.ValueMatch{exactly(":authority", strings.Repeat("a.", 120)+"test")}
 	for name, c := range map[string]struct {
@@ -18,7 +18,7 @@ func TestOnlyALastingProtectionWarnsAboutTheSizeOfItsRejection(t *testing.T) {
 	}{
 		"a guard":                     {long.WithFeatures(passwordGuard), 1},
 		"a guard on a long host name": {longHost, 1},
-		"a guard without an origin":   {forwarding(ir.PathPrefix, long.Match.Path).WithFeatures(passwordGuard), 0},
+		"a guard without an origin":   {forwarding(ir.PathRegex, long.Match.Path).WithFeatures(passwordGuard), 0},
 		"a maintenance page":          {responding(long, ir.DirectResponse{Status: 503, FromPolicy: true}), 0},
 		"the gateway's own 403":       {long.Closed(403, true), 0},
 	} {

@@ -44,8 +44,10 @@ type Stage struct {
 	modules ir.Rewriter[int]
 	updates int
 	// ambiguous and spellings cache RejectAmbiguous.
-	ambiguous ir.Rewriter[rewrittenList]
+	ambiguous ir.Rewriter[ambiguousTable]
 	spellings spellingCache
+	// overlaps caches GuardOverlaps.
+	overlaps overlapCache
 	// redirects and chains cache RedirectFirst.
 	redirects ir.Rewriter[redirects]
 	chains    chainFacts

@@ -119,8 +119,6 @@ func TestApplyWarnsAboutRoute(t *testing.T) {
 		edit       func(*Route)
 		want       string
 	}{
-		{"rewrite leaves its directory", `rewrite: {pattern: "^/pub(.*)", substitution: '/public/\1'}`, match(ir.PathPrefix, "/pub"),
-			"the rewrite of a RoutePolicy forwards /pub../x as /public/../x"},
 		{"rewrite of whole segments", `rewrite: {pattern: "^/pub/?(.*)", substitution: '/public/\1'}`, match(ir.PathSegments, "/pub"), ""},
 		{"rewrite of a prefix with a slash", `rewrite: {pattern: "^/pub/(.*)", substitution: '/public/\1'}`, match(ir.PathPrefix, "/pub/"), ""},
 		{"rewrite that requires a slash", `rewrite: {pattern: "^/pub(/|$)(.*)", substitution: '/public/\2'}`, match(ir.PathPrefix, "/pub"), ""},

@@ -27,29 +27,15 @@ var rewriteSetting = &setting[v1alpha1.Rewrite, ir.RegexRewrite]{
 	route:     setRewrite,
 }
 
-var codeUnsafeRewrite = snapshot.Notice.Code("CH-ATTACH-064", "A rewrite lets clients leave its directory",
-	"The rewrite of a RoutePolicy can turn a path such as /pub../admin into /public/../admin. Many backends serve that as /admin, without its guards.",
-	"Require a slash or the end of the path before the group, as in ^/pub(/|$)(.*).")
+var _ = snapshot.Notice.Code("CH-ATTACH-064", "A rewrite lets clients leave its directory",
+	"This code is no longer reported. It meant that a rewrite could turn /pub../admin into /public/../admin. Such a request gets 403.",
+	"Upgrade Chancery.")
 
 func setRewrite(r *Route, to *ir.RegexRewrite) {
 	r.Forward.PrefixRewrite, r.Forward.RegexRewrite = nil, to
 	if message, help := substitution.CheckResults(to, &r.Match); message != "" {
 		message = fmt.Sprintf("on %s, %s", r.Source.Ref, message)
 		r.Diagnostics = append(r.Diagnostics, r.Rewriter.About(snapshot.Warning, substitution.CodeInvalidPath, "spec.rewrite", message, help))
-	}
-	// Envoy removes dot segments before it routes, so only a prefix that ends within a segment lets ".." through.
-	if r.Match.PathKind != ir.PathPrefix || strings.HasSuffix(r.Match.Path, "/") {
-		return
-	}
-	pattern, err := regexp.Compile(to.Pattern)
-	if err != nil {
-		return // only RE2 knows this syntax
-	}
-	probe := r.Match.Path + "../x"
-	forwarded, _, _ := strings.Cut(substitution.Apply(pattern, to.Substitution, probe), "?") // The query can have a token.
-	if strings.Index(forwarded, "/../") > 0 {
-		message := fmt.Sprintf("the rewrite of a RoutePolicy forwards %s as %s", probe, forwarded)
-		r.Diagnostics = append(r.Diagnostics, r.Source.About(snapshot.Warning, codeUnsafeRewrite, "", message, codeUnsafeRewrite.Cure))
 	}
 }
 

@@ -176,6 +176,8 @@ func conditions(m *ir.Match) (out []string) {
 		switch {
 		case h.Name == ":method" && h.Kind == ir.ValueExact && !h.Invert:
 			out = append(out, h.Value)
+		case h.Within != "":
+			out = append(out, "within "+h.Within)
 		case h.Name != ir.HostHeader && !h.Invert: // The compiler adds inverted ones, for example to leave out the probes.
 			out = append(out, "header "+h.Name)
 		}

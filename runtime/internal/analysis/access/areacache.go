@@ -116,7 +116,7 @@ func (x *Tables) rulesOf(t *table) *versionedRules {
 }
 
 func newVersionedRules(host *ir.VirtualHost, strippedPort string) *versionedRules {
-	v := &versionedRules{ruleTable: newRuleTable(rules(host, strippedPort)), source: host, strippedPort: strippedPort,
+	v := &versionedRules{ruleTable: newRuleTable(rules(host, strippedPort, false)), source: host, strippedPort: strippedPort,
 		whole: &routesVersion{}, shared: &routesVersion{}, named: map[string]*routesVersion{}}
 	for _, r := range v.rules {
 		list := v.shared

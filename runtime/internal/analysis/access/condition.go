@@ -59,6 +59,8 @@ func conditions(m *ir.Match, strippedPort string) []condition {
 			c.field, c.port = hostField, strippedPort
 		case h.Name == pathHeader && h.Kind == ir.ValuePrefix && !strings.Contains(h.Value, "?"):
 			c.field = pathField // A query string cannot affect such a prefix.
+		case h.Name == pathHeader && isPathPattern(c):
+			c.field = pathField
 		}
 		out = append(out, c)
 	}
@@ -66,6 +68,11 @@ func conditions(m *ir.Match, strippedPort string) []condition {
 		out = append(out, valueCondition(queryMark+q.Name, q))
 	}
 	return out
+}
+
+// isPathPattern reports whether the condition is a regular expression for a path that also accepts any query after it.
+func isPathPattern(c condition) bool {
+	return c.kind == ir.ValueRegex && strings.HasSuffix(c.value, ir.AnyQuery)
 }
 
 // onPath replaces each pair of :path conditions that excludes one path, with and without a query string, by a condition

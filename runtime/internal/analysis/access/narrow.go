@@ -83,7 +83,7 @@ func valueMatchOf(c condition, coarse bool) (ir.ValueMatch, bool) {
 	switch {
 	case c.field == pathField:
 		v.Name = pathHeader
-		if c.kind != ir.ValuePrefix {
+		if c.kind != ir.ValuePrefix && !isPathPattern(c) {
 			widenToPrefix() // An exact match of the header would miss GET /admin?x=1.
 		}
 	case isExactDomain:

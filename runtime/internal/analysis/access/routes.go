@@ -75,7 +75,7 @@ type hostRules struct {
 func (c *Comparer) rulesOf(v *ir.VirtualHost, on side) *ruleTable {
 	k := hostRules{v, on.strippedPort()}
 	if c.rules[k] == nil {
-		c.rules[k] = newRuleTable(rules(v, k.strippedPort))
+		c.rules[k] = newRuleTable(rules(v, k.strippedPort, c.detailed))
 	}
 	return c.rules[k]
 }

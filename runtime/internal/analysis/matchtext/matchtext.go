@@ -17,6 +17,10 @@ func Describe(m *ir.Match) string {
 			method = h.Value + " "
 			continue
 		}
+		if h.Within != "" {
+			parts = append(parts, "within "+h.Within)
+			continue
+		}
 		parts = append(parts, "header "+Condition(h))
 	}
 	for _, q := range m.Query {

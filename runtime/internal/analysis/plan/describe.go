@@ -150,6 +150,8 @@ func (c *collector) match(p place, m *ir.Match) {
 	for _, h := range m.Headers {
 		switch {
 		case selectsHosts(h):
+		case h.Within != "":
+			c.add(p.named("within"), h.Within)
 		case h.Name == ":method":
 			c.condition(p.named("method"), h, true)
 		default:

@@ -1,0 +1,69 @@
+package attach
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// anyService stands for the Service of a blocked route that no longer names its own.
+const anyService = "*"
+
+// serviceFinder names the Services behind the routes of one program. It ignores ports, which often have the same target.
+type serviceFinder struct {
+	stage   *Stage
+	program *ir.Program
+	// replaced has the routes whose backends a policy has replaced with a response.
+	replaced map[*ir.Route]*destination
+}
+
+// destination is where a route sends its requests. route has the rewrite.
+type destination struct {
+	route    *ir.Route
+	services []string
+}
+
+func (f *serviceFinder) of(r *ir.Route) []string { return slices.Clip(f.destinationOf(r).services) }
+
+// destinationOf returns where the route forwards, or would forward if it were not blocked.
+func (f *serviceFinder) destinationOf(r *ir.Route) destination {
+	if r.Forward != nil {
+		return destination{r, servicesIn(f.program, r.Forward)}
+	}
+	if !isBlocked(r) || r.Direct.Reason == ir.ReasonNoBackend {
+		return destination{route: r}
+	}
+	if f.replaced == nil {
+		f.replaced = map[*ir.Route]*destination{}
+		for _, a := range f.stage.routes {
+			if a.replaced != nil {
+				f.replaced[a.route] = a.replaced
+			}
+		}
+	}
+	if known := f.replaced[r]; known != nil {
+		return *known
+	}
+	return destination{r, []string{anyService}}
+}
+
+func servicesIn(p *ir.Program, forward *ir.Forward) (services []string) {
+	for _, target := range forward.Clusters {
+		name := target.Cluster
+		if c := ir.Find(p.Clusters, name); c != nil && c.Service != "" {
+			name = c.Namespace + "/" + c.Service
+		} else if c != nil {
+			name = cmp.Or(c.Host, c.EndpointSet, name)
+		}
+		if !slices.Contains(services, name) {
+			services = append(services, name)
+		}
+	}
+	return services
+}
+
+// shareService reports whether a route for the second list of Services can reach one of the first.
+func shareService(protected, other []string) bool {
+	return slices.ContainsFunc(protected, func(name string) bool { return name == anyService || slices.Contains(other, name) })
+}

@@ -1,0 +1,72 @@
+package translators_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/simulator"
+)
+
+func TestGuardReachesOnlyTheRulesOfItsNamespace(t *testing.T) {
+	t.Parallel()
+	listener := manifestOf("Listener", "default/http", "port: 8080, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}")
+	admin := manifestOf("Mapping", "admin", "hostname: a.test, prefix: /admin/, rewrite: '', service: web.app")
+	policy := policyManifest("office", "Mapping/admin", "ipAllow: [192.0.2.0/24]")
+	for namespace, want := range map[string]string{"app": "office", "other": ""} {
+		t.Run(namespace, func(t *testing.T) {
+			t.Parallel()
+			st := newScenario(t, listener+servicesNamed("web")+admin+manifestOf("Mapping", namespace+"/shop", "hostname: a.test, prefix: /shop/, service: web.app"))
+			_, r := st.edit(policy) // The rule for /shop/ does not change, so a cached result would be stale.
+			request := simulator.Request{Method: "GET", Scheme: "http", Port: 8080, Host: "a.test", Path: "/shop/admin/"}
+			if got := guardingPolicies(simulator.Simulate(r.Program, request).Outcomes[0].Matched); got != want {
+				t.Errorf("the request passes %q, want %q", got, want)
+			}
+		})
+	}
+}
+
+func TestRegexForPreflightsInheritsNoGuard(t *testing.T) {
+	t.Parallel()
+	for method, want := range map[string]string{"GET": "office", "OPTIONS": ""} {
+		r := compileRoutes(t, routeOf("HTTPRoute", "admin", "rules: [{matches: [{path: {value: /admin}}], "+toWeb+"}]")+
+			policyManifest("office", "HTTPRoute/admin", "ipAllow: [192.0.2.0/24]")+
+			routeOf("HTTPRoute", "all", "rules: [{matches: [{method: "+method+", path: {type: RegularExpression, value: '/.*'}}], "+toWeb+"}]"))
+		request := simulator.Request{Method: method, Scheme: "http", Port: 80, Host: "a.test", Path: "/admin/a"}
+		if got := guardingPolicies(simulator.Simulate(r.Program, request).Outcomes[0].Matched); got != want {
+			t.Errorf("%s passes %q, want %q", method, got, want)
+		}
+	}
+}
+
+func TestAuthServiceCountsAsAGuardForSpellings(t *testing.T) {
+	t.Parallel()
+	const open = " => web.app:80"
+	st := newScenario(t, manifestOf("Listener", "default/http", "port: 8080, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}")+
+		manifestOf("Mapping", "admin", "hostname: a.test, prefix: /admin, rewrite: '', service: web.app:80")+
+		manifestOf("Mapping", "root", "hostname: a.test, prefix: /, service: web.app:80, bypass_auth: true"))
+	expectRoutes(t, st.last, "a.test//admin"+open, "a.test/ADMIN"+open)
+	_, r := st.edit("---\n{apiVersion: getambassador.io/v3alpha1, kind: AuthService, metadata: {name: auth, namespace: default}, spec: {auth_service: auth}}\n")
+	expectRoutes(t, r, "a.test//admin => 403", "a.test/ADMIN => 403", "a.test/admin => asked web.app:80", "a.test//cart"+open)
+}
+
+func TestTooManyOverlapsAreReported(t *testing.T) {
+	t.Parallel()
+	const count = 60
+	var site strings.Builder
+	for i := range count {
+		name := fmt.Sprint("r", i)
+		site.WriteString(routeOf("HTTPRoute", name, "rules: [{matches: [{path: {value: /"+name+"}}], "+toWeb+"}]"))
+		site.WriteString(policyManifest(name, "HTTPRoute/"+name, "ipAllow: [192.0.2.0/24]"))
+		site.WriteString(routeOf("HTTPRoute", name+"-files", "rules: [{matches: [{path: {type: RegularExpression, value: '.*[.]"+name+"'}}], "+toWeb+"}]"))
+	}
+	r := compileRoutes(t, site.String())
+	routes := 0
+	for range ir.AllRoutes(r.Program.RouteConfigs) {
+		routes++
+	}
+	if routes >= count*count || !reportsCode(r, "CH-ATTACH-720") {
+		t.Errorf("got %d routes, and %d diagnostics", routes, len(r.Diagnostics))
+	}
+}
