@@ -51,7 +51,7 @@ func TestAuthServiceCountsAsAGuardForSpellings(t *testing.T) {
 	expectRoutes(t, r, "a.test//admin => 403", "a.test/ADMIN => 403", "a.test/admin => asked web.app:80", "a.test//cart"+open)
 }
 
-func TestTooManyOverlapsAreReported(t *testing.T) {
+func TestRuleWithTooManyOverlapsFailsClosed(t *testing.T) {
 	t.Parallel()
 	const count = 60
 	var site strings.Builder
@@ -68,5 +68,11 @@ func TestTooManyOverlapsAreReported(t *testing.T) {
 	}
 	if routes >= count*count || !reportsCode(r, "CH-ATTACH-720") {
 		t.Errorf("got %d routes, and %d diagnostics", routes, len(r.Diagnostics))
+	}
+	for i := range count {
+		request := simulator.Request{Method: "GET", Scheme: "http", Port: 80, Host: "a.test", Path: fmt.Sprintf("/r0/a.r%d", i)}
+		if matched := simulator.Simulate(r.Program, request).Outcomes[0].Matched; !matched.Rejects() && guardingPolicies(matched) != "r0" {
+			t.Errorf("%s is served without the guard", request.Path)
+		}
 	}
 }

@@ -16,9 +16,10 @@ import (
 // /admin. Such a heir is preceded by a copy of itself that has the guards, and matches only those requests. If /admin/public is an
 // exception to the guard, a copy for that path comes first, without the guards. The copies have the order of their rules.
 
-var codeOverlap = snapshot.Notice.Code("CH-ATTACH-720", "A rule does not inherit the guards that it overlaps",
+var codeOverlap = snapshot.Closed.Code("CH-ATTACH-720", "A rule cannot inherit the guards that it overlaps",
 	"A regular expression, or a rewrite that strips a prefix, takes requests of a guarded rule to the same Service. It normally inherits the "+
-		"guards for those requests. Here, the host would need too many routes for that, or a regular expression above regex_max_size.",
+		"guards for those requests. Here, the host would need too many routes for that, or a regular expression above regex_max_size. "+
+		"The rule therefore responds with 503.",
 	"Give the rule a guard, or narrow its match so that it does not overlap the guarded rule.")
 
 // A namespace gets copiesPerRoute copies for each of its routes on a virtual host, and spareCopies. It cannot use up those of another.
@@ -48,25 +49,37 @@ func (t *overlapTable) withCopies() (routes []*ir.Route) {
 		if heir.inheritsInPart() {
 			overlaps = t.overlapsOf(i, index, room[heir.namespace()])
 		}
-		for n, o := range overlaps {
-			if room[heir.namespace()] == 0 {
-				if guarded := slices.IndexFunc(overlaps[n:], overlap.isGuarded); guarded >= 0 {
-					t.reportOverlap(heir, t.rules[overlaps[n+guarded].position])
-				}
-				break
-			}
-			room[heir.namespace()]--
-			switch copied := t.copyFor(heir, o); {
-			case copied == nil && o.isGuarded():
-				t.reportOverlap(heir, t.rules[o.position])
-			case copied == nil:
-			case len(routes) == 0 || !sameMatch(routes[len(routes)-1], copied.Route): // An Ingress has two routes for a path.
-				routes = append(routes, copied.Route)
+		copies, missed := t.copiesFor(heir, overlaps, room)
+		if missed != nil {
+			routes = append(routes, t.closeHeir(heir, missed).Route)
+			continue
+		}
+		for _, copied := range copies {
+			if len(routes) == 0 || !sameMatch(routes[len(routes)-1], copied) { // An Ingress has two routes for a path.
+				routes = append(routes, copied)
 			}
 		}
 		routes = append(routes, heir.Route)
 	}
 	return routes
+}
+
+// copiesFor returns the copies of a heir, or else a guarded rule whose overlap exceeds a limit. It takes them from the namespace's room.
+func (t *overlapTable) copiesFor(heir *rule, overlaps []overlap, room map[string]int) (copies []*ir.Route, missed *rule) {
+	for _, o := range overlaps {
+		var copied *rule
+		if room[heir.namespace()] > 0 {
+			room[heir.namespace()]--
+			copied = t.copyFor(heir, o)
+		}
+		switch {
+		case copied != nil:
+			copies = append(copies, copied.Route)
+		case o.isGuarded():
+			return nil, t.rules[o.position]
+		}
+	}
+	return copies, nil
 }
 
 func (r *rule) inheritsInPart() bool {
@@ -79,10 +92,15 @@ func (r *rule) takesOnlyPreflights() bool {
 	return slices.Contains(r.Match.Headers, ir.ValueMatch{Name: ":method", Kind: ir.ValueExact, Value: http.MethodOptions})
 }
 
-func (t *overlapTable) reportOverlap(heir, from *rule) {
-	message := fmt.Sprintf("the rule for %q takes requests of the guarded rule for %q to the same Service, without its guards", heir.Match.Path, from.Match.Path)
-	t.diagnostics = append(t.diagnostics, snapshot.Diagnostic{
-		Severity: snapshot.Warning, Code: codeOverlap, Object: heir.Origins[0], Message: message, Help: codeOverlap.Cure,
+// closeHeir replaces a heir that would serve requests of a rule without its guards.
+func (t *overlapTable) closeHeir(heir, from *rule) *rule {
+	return t.remember(inheritance{heir: heir, from: from}, func() *heirRoute {
+		message := fmt.Sprintf("the rule for %q takes requests of the guarded rule for %q to the same Service, and cannot inherit its guards; "+
+			"it responds with 503", heir.Match.Path, from.Match.Path)
+		closed := &rule{Route: heir.Closed(http.StatusServiceUnavailable, false).Because(ir.ReasonInvalidRoute)}
+		return &heirRoute{closed, []snapshot.Diagnostic{
+			{Severity: snapshot.Error, Code: codeOverlap, Object: heir.Origins[0], Message: message, Help: codeOverlap.Cure},
+		}}
 	})
 }
 
