@@ -2,7 +2,7 @@
 # title: No authentication bypass
 # description: >-
 #   A route turns the AuthService off only on the allowed paths, or if it has one of the accepted authentication methods.
-#   On an allowed path, it gets a warning if it rewrites its prefix to the backend's root, which is the default of a Mapping.
+#   On an allowed path, it is denied if it rewrites its prefix to the backend's root, which is the default of a Mapping.
 # custom:
 #   severity: high
 #   parameters:
@@ -12,7 +12,7 @@
 #       allowed: {type: array, items: {type: string}, description: path prefixes on which bypass_auth is allowed}
 #       methods: {type: array, items: {type: string}, description: "RoutePolicy guards that may replace the AuthService, such as jwt or oidc"}
 #       denyRootRewrite: {type: array, items: {type: string}, description: "path prefixes on which an exempt route that forwards to the backend's root is denied; on others, it gets a warning"}
-#   defaults: {allowed: [/healthz, /.well-known/], methods: [], denyRootRewrite: []}
+#   defaults: {allowed: [/healthz, /.well-known/], methods: [], denyRootRewrite: [/]}
 package chancery.route.no_bypass_auth
 
 allowed if {
@@ -64,7 +64,11 @@ exposes_root if {
 	trim_left(regex.replace(sample, input.route.rewrite.pattern, substitution), "/") == "any/path"
 }
 
-denies_root if startswith(concat("", [input.route.match.path, "/"]), input.parameters.denyRootRewrite[_])
+# If "/" is allowed, every path of the backend may be public.
+denies_root if {
+	not "/" in input.parameters.allowed
+	startswith(concat("", [input.route.match.path, "/"]), input.parameters.denyRootRewrite[_])
+}
 
 root_result := {
 	"msg": sprintf("%s is rewritten to the backend's root, which exposes all its paths without authentication; keep the path or match it exactly", [input.route.match.path]),

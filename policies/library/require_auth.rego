@@ -5,7 +5,7 @@
 #
 #   - ACME challenges are exempt, because they inherit no guards.
 #   - The prefixes in `allowed` are exempt. They cover whole segments of the route's own path, so `/healthz` does not cover `/healthz-admin`.
-#   - An exempt route gets a warning if it rewrites its prefix to a path that is not allowed. A Mapping rewrites to `/` by default, so give it `prefix_exact` or an empty `rewrite`.
+#   - An exempt route is denied if it rewrites its prefix to the backend's root, and gets a warning for another path that is not allowed. A Mapping rewrites to `/` by default, so give it `prefix_exact` or an empty `rewrite`.
 #   - An optional JWT counts only with `allowOptionalJWT`. A login with `skipAuthenticationFrom` counts only if `allowSkipFrom` covers its ranges.
 #   - TCP and TLS routes need a client certificate.
 #   - A route that no listener serves is denied only if it turns the AuthService off.
@@ -19,7 +19,7 @@
 #       denyRootRewrite: {type: array, items: {type: string}, description: "path prefixes on which an exempt route that forwards to the backend's root is denied; on others, it gets a warning"}
 #       allowOptionalJWT: {type: boolean, description: "accept an optional JWT, although requests without a token pass"}
 #       allowSkipFrom: {type: array, items: {type: string}, description: CIDR ranges whose clients may skip a login}
-#   defaults: {allowed: [/healthz, /.well-known/], denyRootRewrite: [], allowOptionalJWT: false, allowSkipFrom: []}
+#   defaults: {allowed: [/healthz, /.well-known/], denyRootRewrite: [/], allowOptionalJWT: false, allowSkipFrom: []}
 package chancery.route.require_auth
 
 allowed if {
@@ -113,7 +113,11 @@ else := concat("/", [trim_suffix(input.route.rewrite.prefix, "/"), "any/path"]) 
 # A Mapping replaces its prefix with "/" by default, so /healthz/admin would reach the backend's /admin.
 exposes_root if trim_left(backend_path, "/") == "any/path"
 
-denies_root if startswith(concat("", [input.route.match.path, "/"]), input.parameters.denyRootRewrite[_])
+# If "/" is allowed, every path of the backend may be public.
+denies_root if {
+	not "/" in input.parameters.allowed
+	startswith(concat("", [input.route.match.path, "/"]), input.parameters.denyRootRewrite[_])
+}
 
 root_result := {
 	"msg": sprintf("%s is rewritten to the backend's root, which exposes all its paths without authentication; keep the path or match it exactly", [input.route.match.path]),
