@@ -27,7 +27,7 @@ var (
 		"Move them to a visible directory to enforce them, or leave them out of the archive.")
 	codeNoMetadata = snapshot.Notice.Code("CH-POLICY-091", "Bundle may have lost its METADATA",
 		"A bundle from `opa build -O` or `opa build -t wasm` has a policy without METADATA. The build can remove it, and with it options such as enforcement, match and defaults. "+
-			"The policy then denies instead of warning, or never fires.",
+			"The policy would then deny instead of warning, or never fire, so Chancery rejects the revision.",
 		"Build the bundle without -O and -t wasm.")
 	codeNotRegoV2 = snapshot.Notice.Code("CH-POLICY-092", "Rego module is not valid in its declared version",
 		"A bundle's .manifest declares Rego v2, but a Rego module parses only as v1. It runs as v1, in which `not` does not hold for a call with an undefined argument.",

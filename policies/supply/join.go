@@ -1,6 +1,7 @@
 package supply
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"path/filepath"
@@ -135,7 +136,10 @@ func (j *joiner) addSource(s *source, loaded tree) {
 	if packages := loaded.mayLackMetadata(b.Manifest); len(packages) > 0 {
 		names := strings.ReplaceAll(strings.Join(packages, ", "), "/", ".")
 		const format = "`opa build` may have removed the METADATA of %s, so options such as enforcement, match and defaults may be gone"
-		j.warn(codeNoMetadata, at.File, fmt.Sprintf(format, names), "build the bundle without -O and -t wasm")
+		d := snapshot.Diagnostic{Severity: snapshot.Error, Code: codeNoMetadata, Position: at,
+			Message: fmt.Sprintf(format, names), Help: "build the bundle without -O and -t wasm"}
+		j.Findings = append(j.Findings, d)
+		j.Incomplete = cmp.Or(j.Incomplete, &d)
 	}
 }
 

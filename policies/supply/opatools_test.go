@@ -141,7 +141,7 @@ func TestEachDocumentedBuildGivesTheDecisionsOfTheDirectory(t *testing.T) {
 	}
 }
 
-func TestLostMetadataIsReported(t *testing.T) {
+func TestBundleWithLostMetadataIsRejected(t *testing.T) {
 	t.Parallel()
 	optimized := func() *compile.Compiler {
 		return compile.New().WithOptimizationLevel(1).WithEntrypoints("chancery/admission/trial/deny")
@@ -163,8 +163,10 @@ func TestLostMetadataIsReported(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			source := opaBuild(t, c.compiler, writeDir(t, map[string]string{"trial.rego": c.text}))
-			if got := found(run(t, source, "", nil).Current()); got != c.want {
-				t.Errorf("got %q, want %q", got, c.want)
+			s, err := Read(t.Context(), []string{source}, nil)
+			must(t, err)
+			if got := found(s); got != c.want || (s.Incomplete != nil) != (c.want != "") {
+				t.Errorf("got %q and the rejection %v, want %q", got, s.Incomplete, c.want)
 			}
 			if c.want == "" && c.text != bare {
 				expectDecisions(t, source, nil, "warning: on trial")
@@ -179,7 +181,7 @@ func TestDeclaredRegoVersion(t *testing.T) {
 		dir := writeDir(t, map[string]string{"a.rego": denying("team", needsV2)})
 		w := run(t, dir, "", nil)
 		a := admitterOf(w.Current)
-		for _, step := range [][2]string{{"1", ""}, {"2 ", "error: no team"}, {"1  ", ""}} {
+		for _, step := range [][2]string{{"1", "CH-POLICY-121"}, {"2 ", "error: no team"}, {"1  ", "CH-POLICY-121"}} {
 			put(t, dir, ".manifest", `{"rego_version": `+step[0]+`}`)
 			w.look(t.Context(), false)
 			if got := decide(t, a); got != step[1] {
