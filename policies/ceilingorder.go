@@ -25,7 +25,7 @@ func (a *Admitter) askDefaults(m *claimState, route *snapshot.Object, claims []*
 			takesBoth = takesBoth || takesModuleDefaults(match)
 		}
 		takesKinds := takesBoth || match.TakesKind(route.GroupKind())
-		if p.Broken != nil || !takesKinds || !a.state.selectsAnyKind(*match, route) {
+		if a.state.isOffForDefaults(p) || !takesKinds || !a.state.selectsAnyKind(*match, route) {
 			continue
 		}
 		if r, hasResult := a.askMerge(p, m, claims, route); hasResult {

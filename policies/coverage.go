@@ -93,7 +93,7 @@ func (ps *policyState) keySelects(p *engine.Policy, key *matchKey, e *objectStat
 	case p.Inputs.Compiled():
 		return ps.matchesKey(p, key, e.mutated, e.selection.owner)
 	}
-	return ps.matchesKey(p, key, e.object, e.selection.owner)
+	return ps.matchesKey(p, key, e.object, e.selection.owner) || ps.matchesKey(p, key, e.mutated, e.selection.owner)
 }
 
 // canReceive reports whether the policy would receive the object, or its routes or hosts, with an empty match.

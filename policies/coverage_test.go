@@ -25,7 +25,7 @@ func TestEmptyMatchNamesTheKeyThatExcludesEverything(t *testing.T) {
 		"label":            {"route", "labels: {tier: wab}", excludes("labels", `{"tier":"wab"}`, `did you mean "tier=web"?`)},
 		"selector":         {"route", "namespaceSelector: {matchLabels: {env: prud}}", excludes("namespaceSelector", `{"matchLabels":{"env":"prud"}}`, `did you mean "env=prod"?`)},
 		"route-mutated":    {"route", "labels: {added: a}", ""},
-		"object-unmutated": {"admission", "labels: {added: a}", excludes("labels", `{"added":"a"}`, "")},
+		"object-mutated":   {"admission", "labels: {added: a}", ""},
 		"merge-defaults":   {"merge", "kinds: [Module, Mapping]", ""},
 		"merge-service":    {"merge", "namespaces: [bank]", excludes("namespaces", `["bank"]`, "")},
 		"host-of-route":    {"host", "namespaces: [shop]", excludes("namespaces", `["shop"]`, "")},
@@ -88,7 +88,7 @@ func TestWhySkippedNamesTheFirstReason(t *testing.T) {
 		regoPolicy("platform/apps", "route", neverDenies, "match: {kinds: [App.example.com]}")+
 		regoPolicy("platform/broken", "route", "deny contains x", "match: {namespaces: [shop]}")+
 		regoPolicy("platform/merges", "merge", merges, "")+
-		regoPolicy("platform/unloaded", "merge", "resolve := x", "")+
+		regoPolicy("platform/unloaded", "merge", "resolve := x", "onFailure: open")+
 		regoPolicy("shop/own", "tenants.shop", `deny contains "no" if input.route.cleartext`, ""))
 	route, ofBank := objectOf(t, routeWith("shop/x", "")), objectOf(t, routeWith("bank/x", ""))
 	secret := &snapshot.Object{Ref: snapshot.Ref{Kind: "Secret", Namespace: "shop", Name: "a"}}

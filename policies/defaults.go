@@ -184,7 +184,7 @@ func isSecurityField(name string) bool { return merge.Secure("spec." + name) }
 // would reject a Mapping that they exempt.
 func (a *Admitter) askSecurity(m *claimState, claims []*objectState) *mergeResult {
 	for _, p := range a.state.mergePolicies {
-		if p.Broken != nil || a.state.enforcement(p) != api.EnforceDeny || !takesModuleDefaults(&p.Spec.Match) {
+		if a.state.isOffForDefaults(p) || a.state.enforcement(p) != api.EnforceDeny || !takesModuleDefaults(&p.Spec.Match) {
 			continue
 		}
 		r, hasResult := a.askMerge(p, m, claims)

@@ -28,8 +28,11 @@ type policySelection struct {
 	platform, tenant []*engine.Policy
 	// broken are the matching policies that are invalid or quarantined.
 	broken []*engine.Policy
-	// bySource are the policies of those lists that match only through a custom object, and do not set match.sources.
+	// bySource are the policies of those lists that match only through a custom object, and have match.sources: false.
 	bySource []*engine.Policy
+	// byOtherLabels are the admission policies that only match.labels excludes, and that the labels of the mutated or the stored
+	// version may select. It is nil if there are none.
+	byOtherLabels *policySelection
 	// key identifies the input, the owner and the revisions of the policies.
 	key string
 	// owner is the object's tenant; "" for the platform.
@@ -38,6 +41,7 @@ type policySelection struct {
 	prepared          sync.Once
 	checks, mutations *engine.Query
 	operations        sync.Map // of *engine.Rule to operation
+	extensions        sync.Map // of joined policy IDs to the result of extended
 }
 
 // prepare compiles the platform's queries on first use. It is safe for concurrent use.
@@ -53,6 +57,11 @@ func (sel *policySelection) prepare(s *engine.Set, m *engine.Memory) {
 type objectState struct {
 	object    *snapshot.Object
 	selection *policySelection
+	// addedByLabels are the IDs of the policies of selection.byOtherLabels that apply. onlyByStored are those of them that only the
+	// stored version's labels select.
+	addedByLabels, onlyByStored []string
+	// deniesOnlyCreation is set, by ID, for the policies that deny the object, but not an unchanged update of it.
+	deniesOnlyCreation map[string]bool
 	// stale means that data which the policies read has changed.
 	stale bool
 	// document caches the object's conversion to an OPA value.
@@ -110,7 +119,7 @@ func (ps *policyState) selectPolicies(o *snapshot.Object, input string, accepts 
 				if !isGuardrail || !ps.matchesSource(m, o, sel.owner) {
 					continue
 				}
-				if m.Sources == nil || !*m.Sources {
+				if m.Sources != nil && !*m.Sources {
 					sel.bySource = append(sel.bySource, p)
 				}
 			}
@@ -126,6 +135,9 @@ func (ps *policyState) selectPolicies(o *snapshot.Object, input string, accepts 
 	if sel.owner != "" {
 		sel.tenant = pick(ps.byTenant[sel.owner])
 	}
+	if input == "object" {
+		sel.byOtherLabels = ps.selectByOtherLabels(o, sel)
+	}
 	return ps.intern(sel, input)
 }
 
@@ -140,6 +152,9 @@ func (ps *policyState) intern(sel *policySelection, input string) *policySelecti
 			}
 		}
 		key = append(key, '|')
+	}
+	if sel.byOtherLabels != nil {
+		key = append(key, sel.byOtherLabels.key...)
 	}
 	if cached := ps.selections[string(key)]; cached != nil {
 		return cached
@@ -228,13 +243,16 @@ func (a *Admitter) textOf(o *snapshot.Object) []byte {
 // input returns a function that builds the input document for an object. document holds the object's JSON. If counted is set,
 // its conversion is added to Counts.Converted.
 func (a *Admitter) input(o *snapshot.Object, document *index.Document, counted bool) engine.InputFunc {
+	if r := a.review; r != nil && r.ref == o.Ref {
+		return a.requestInput(o, document, counted, r.operation, r.old)
+	}
+	return a.requestInput(o, document, counted, "CREATE", nil) // except in an admission request, every object counts as new
+}
+
+// requestInput is input for an operation. old may be nil.
+func (a *Admitter) requestInput(o *snapshot.Object, document *index.Document, counted bool, operation string, old ast.Value) engine.InputFunc {
 	ps := a.state
 	scope := ps.scopeOf(o)
-	operation := "CREATE" // except in an admission request, every object counts as new
-	var old ast.Value
-	if a.review != nil && a.review.ref == o.Ref {
-		operation, old = a.review.operation, a.review.old
-	}
 	source := sync.OnceValue(func() *ast.Term { return sourceTerm(o) })
 	return func(parameters *ast.Term) (ast.Value, error) {
 		object, converted, err := document.Value()
@@ -267,21 +285,29 @@ func (a *Admitter) evaluate(e *objectState) {
 	e.mutated, e.mutation = e.object, mutation{}
 	e.results, e.failures, e.reads = nil, nil, nil
 	e.stale = false
-	if len(e.selection.platform)+len(e.selection.tenant) == 0 {
+	e.deniesOnlyCreation = nil
+	a.selectByStoredLabels(e)
+	if sel := e.policies(); len(sel.platform)+len(sel.tenant) == 0 {
 		return
 	}
 	a.counts.Evaluated.Add(1)
 	if e.document == nil {
 		e.document = index.NewDocument(a.textOf(e.object))
 	}
-	e.selection.prepare(ps.set, ps.cache)
 	ctx := context.Background()
 	document := a.mutate(ctx, e)
+	for e.selectByMutatedLabels() { // Each round adds a policy, which may have mutations too.
+		e.mutated = e.object
+		e.mutation = mutation{}
+		e.failures = nil
+		document = a.mutate(ctx, e)
+	}
 	input := a.input(e.mutated, document, document == e.document)
-	answer := e.selection.checks.About(ctx, document, ps.scopeOf(e.mutated).id, input, ps.store)
+	answer := e.policies().checks.About(ctx, document, ps.scopeOf(e.mutated).id, input, ps.store)
 	e.results = append(e.results, answer.Results...)
 	e.failures = append(e.failures, answer.Failures...)
 	e.reads = append(e.reads, answer.Reads...)
+	e.reads = append(e.reads, a.findCreationDenials(e, e.policies().platform)...)
 	slices.SortFunc(e.reads, func(a, b index.Key) int {
 		return cmp.Or(strings.Compare(a.Table, b.Table), strings.Compare(a.Name, b.Name))
 	})
@@ -304,12 +330,14 @@ func policyDiagnostic(o *snapshot.Object, s snapshot.Severity, c *snapshot.Code,
 // enforce applies enforcement modes and exceptions to the results of an evaluation.
 func (ps *policyState) enforce(e *objectState, now time.Time) (v objectDecision) {
 	for _, r := range e.results {
-		ps.enforceResult(&v, e, r, now)
+		if e.counts(r) {
+			ps.enforceResult(&v, e, r, now)
+		}
 	}
 	for _, f := range e.failures {
 		ps.enforceFailure(&v, e, f.Policy, f.Code, fmt.Sprintf("policy %s: %s", f.Policy.ID, f.Message))
 	}
-	for _, p := range e.selection.broken {
+	for _, p := range e.policies().broken {
 		why := "it is quarantined"
 		if p.Broken != nil {
 			why = p.Broken.Message
@@ -359,6 +387,8 @@ func (ps *policyState) enforceResult(v *objectDecision, e *objectState, r engine
 			ps.reportOnly(&d, p)
 		case e.selection.onlyBySource(p.ID):
 			ps.reportForSource(&d, p)
+		case e.deniesOnlyCreation[p.ID]:
+			ps.reportForCreation(&d, p)
 		default:
 			v.deny(p.Tenant == "", p.Spec.KeepsLastGood())
 		}

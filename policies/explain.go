@@ -77,10 +77,10 @@ func (a *Admitter) verdictWithoutInputs(r snapshot.Ref) *Verdict {
 			v.Denied = true // it lost the claim
 		}
 	}
-	for _, p := range slices.Concat(e.selection.platform, e.selection.tenant) {
+	for _, p := range slices.Concat(e.policies().platform, e.policies().tenant) {
 		v.Asked = append(v.Asked, p.ID)
 	}
-	for _, p := range e.selection.broken {
+	for _, p := range e.policies().broken {
 		v.Broken = append(v.Broken, p.ID)
 	}
 	a.addMergePolicies(v, e)
@@ -147,7 +147,7 @@ func (a *Admitter) Replays(ctx context.Context, r snapshot.Ref) (out []engine.Re
 			replay(sel.tenant, engine.Judge, ps.routeInput(d.object, index.NewDocument(eval.ForTenants), eval.ForTenants))
 		}
 	}
-	matching := slices.Concat(e.selection.platform, e.selection.tenant)
+	matching := slices.Concat(e.policies().platform, e.policies().tenant)
 	replay(matching, engine.Judge, a.input(e.mutated, index.NewDocument(a.textOf(e.mutated)), false))
 	replay(matching, engine.Mutate, a.input(e.object, index.NewDocument(a.textOf(e.object)), false))
 	for _, m := range ps.mergeInputs[r] {
@@ -200,6 +200,7 @@ func (a *Admitter) Tenant(namespace string) string {
 type review struct {
 	ref       snapshot.Ref
 	old       ast.Value
+	oldLabels map[string]string
 	operation string
 }
 
@@ -209,6 +210,7 @@ func (a *Admitter) Review(s *snapshot.Snapshot, o, old *snapshot.Object, operati
 	a.review = &review{ref: o.Ref, operation: operation}
 	defer func() { a.review = nil }()
 	if old != nil {
+		a.review.oldLabels = old.Labels
 		if v, err := index.Value(a.textOf(old)); err == nil {
 			a.review.old = v
 		}

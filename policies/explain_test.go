@@ -74,17 +74,17 @@ func TestOnDenyReportIsAnErrorOnlyWhereItCanBlockAChange(t *testing.T) {
 	}
 }
 
-func TestMatchThroughACustomObjectStopsARouteOnlyWithSources(t *testing.T) {
+func TestMatchThroughACustomObjectStopsARouteUnlessSourcesIsFalse(t *testing.T) {
 	t.Parallel()
-	const onlyReports = "; this acts as onDeny: report until the policy sets match.sources: true"
+	const onlyReports = "; this acts as onDeny: report, because the policy has match.sources: false"
 	in := install(t, policies.Options{Point: api.PointCompile}, clearTextPlatform+
 		regoPolicy("platform/unset", "route", `deny contains "unset"`, "match: {kinds: [App.example.com]}")+
 		regoPolicy("platform/disabled", "route", `deny contains "false"`, "match: {kinds: [App.example.com], sources: false}")+
 		regoPolicy("platform/enabled", "route", `deny contains "true"`, "match: {labels: {exposure: staff}, sources: true}")+
-		regoPolicy("platform/failing", "route", `deny contains 1`, "match: {kinds: [App.example.com]}")+
+		regoPolicy("platform/failing", "route", `deny contains 1`, "match: {kinds: [App.example.com], sources: false}")+
 		regoPolicy("platform/waived", "route", `deny contains "waived"`, "match: {kinds: [HTTPRoute]}")+waiver("waived", "App", "shop"))
 	route := generatedFromApp(t, routeWith("shop/x", ""))
 	in.put(route, route.Parent)
-	in.expect("error 040 x: true", "info 043 x: waived", "warning 040 x: false"+onlyReports, "warning 040 x: unset"+onlyReports,
+	in.expect("error 040 x: true", "error 040 x: unset", "info 043 x: waived", "warning 040 x: false"+onlyReports,
 		"warning 047 x: policy failing: deny at spec.rego:2 returned 1; expected a string or an object with msg"+onlyReports)
 }

@@ -145,6 +145,9 @@ func (ps *policyState) selectPlatformOnly(o *snapshot.Object) *policySelection {
 	key := "platform|" + all.key
 	if ps.selections[key] == nil {
 		ps.selections[key] = &policySelection{platform: all.platform, owner: all.owner, key: key}
+		if other := all.byOtherLabels; other != nil {
+			ps.selections[key].byOtherLabels = &policySelection{platform: other.platform}
+		}
 	}
 	return ps.selections[key]
 }

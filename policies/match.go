@@ -80,7 +80,7 @@ func (a *Admitter) WhySkipped(p *engine.Policy, o *snapshot.Object) string {
 		return part
 	}
 	switch {
-	case p.IsMerge() && p.Broken != nil:
+	case p.IsMerge() && ps.isOff(p):
 		return "it has an error, so it is off"
 	case p.IsMerge():
 		return "it is a merge policy, and the object has no claim"

@@ -3,6 +3,7 @@ package policies
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/engine"
@@ -35,16 +36,40 @@ func (r mergeResult) waives(ref snapshot.Ref) bool {
 	return slices.ContainsFunc(r.waived, func(o *snapshot.Object) bool { return o.Ref == ref })
 }
 
+// isOff reports whether a merge policy does not load, and is skipped. Any other such policy fails on each claim that it matches.
+// A tenant's is always off, because tenants may not decide claims.
+func (ps *policyState) isOff(p *engine.Policy) bool {
+	failsClosed := p.Tenant == "" && ps.enforcement(p) == api.EnforceDeny && !p.Spec.FailsOpen()
+	return p.Broken != nil && !failsClosed
+}
+
+// isOffForDefaults is isOff for the claims between a route and its parents. Every route has those, so an error in a policy for
+// conflicts must not make them fail.
+func (ps *policyState) isOffForDefaults(p *engine.Policy) bool {
+	if p.Broken == nil {
+		return false
+	}
+	mayBeCeiling := isCeiling(p)
+	if isUnparsed := len(p.Rules) == 0; isUnparsed {
+		inText := func(word string) bool { return strings.Contains(p.Spec.Rego, word) }
+		mayBeCeiling = p.Spec.Rego == "" || slices.ContainsFunc(ceilingWords, inText)
+	}
+	return ps.isOff(p) || !mayBeCeiling
+}
+
 // askMerge evaluates a merge policy, and adds its reads to m. subjects are the objects whose exceptions count.
 func (a *Admitter) askMerge(p *engine.Policy, m *claimState, claims []*objectState, subjects ...*snapshot.Object) (r mergeResult, hasResult bool) {
 	answer, rule, failure := a.state.evaluateMerge(p, m, claims)
 	if answer == nil && failure == nil {
 		return r, false
 	}
-	if failure != nil {
-		rule = p.Rules[0]
+	r = mergeResult{by: &decidingRule{policy: p}, answer: answer, failure: failure}
+	switch {
+	case failure == nil:
+		r.by.rule = rule.Position
+	case len(p.Rules) > 0:
+		r.by.rule = p.Rules[0].Position
 	}
-	r = mergeResult{by: &decidingRule{policy: p, rule: rule.Position}, answer: answer, failure: failure}
 	r.isActive = a.state.enforcement(p) == api.EnforceDeny && p.Spec.OnDeny != onDenyReport
 	for _, o := range subjects {
 		if x, _ := a.state.exceptionFor(p, o, nil, a.options.Now()); x != nil {

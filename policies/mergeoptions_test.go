@@ -110,11 +110,15 @@ func TestMergePoliciesTogether(t *testing.T) {
 		"a waived tenant shares no claim": {twoTenants + rivals + mergePolicy("a", onlyOldest, "") + waiver("a", "Mapping", "shop"), "bank 3s open", "is older"},
 		"a newcomer's own label": {twoTenants + rootMapping("bank/x"+older, "") + rootMapping("shop/x"+newer+", labels: {a: b}", "") +
 			mergePolicy("a", newestWins, byLabel), "bank 3s", "is older"},
-		"a field of the RoutePolicy": {mergePolicy("t", strings.Replace(timeoutCeiling, "timeout_ms", "timeouts.request", 1), ""), "", "use spec.timeout_ms"},
-		"a misspelled kind":          {mergePolicy("t", strings.Replace(timeoutCeiling, "Defaults", "Default", 1), ""), "", "another spelling"},
-		"a misspelled strategy":      {mergePolicy("t", strings.Replace(timeoutCeiling, "ceiling", "cieling", 1), ""), "", "Policy/platform/t: the policy fails"},
-		"two rules in one policy":    {gatewayLimits + slowRoute("shop/x") + mergePolicy("t", timeoutCeiling+"\nresolve := "+retryCeiling, ""), "shop 30s 2", "Policy/platform/t: the policy fails"},
-		"a syntax error":             {mergePolicy("t", "{", ""), "", "the merge policy is off"},
+		"a field of the RoutePolicy":                      {mergePolicy("t", strings.Replace(timeoutCeiling, "timeout_ms", "timeouts.request", 1), ""), "", "use spec.timeout_ms"},
+		"a misspelled kind":                               {mergePolicy("t", strings.Replace(timeoutCeiling, "Defaults", "Default", 1), ""), "", "another spelling"},
+		"a misspelled strategy":                           {mergePolicy("t", strings.Replace(timeoutCeiling, "ceiling", "cieling", 1), ""), "", "Policy/platform/t: the policy fails"},
+		"two rules in one policy":                         {gatewayLimits + slowRoute("shop/x") + mergePolicy("t", timeoutCeiling+"\nresolve := "+retryCeiling, ""), "shop 30s 2", "Policy/platform/t: the policy fails"},
+		"a syntax error":                                  {mergePolicy("t", "{", ""), "", "the merge policy fails on each claim"},
+		"a broken ceiling":                                {gatewayLimits + slowRoute("shop/x") + mergePolicy("t", timeoutCeiling+" {", ""), "shop 30s 2", "CH-POLICY-020"},
+		"a broken ceiling that fails open":                {gatewayLimits + slowRoute("shop/x") + mergePolicy("t", timeoutCeiling+" {", "onFailure: open"), "shop 90s 9", "is off"},
+		"a broken rule for conflicts spares other routes": {gatewayLimits + slowRoute("shop/x") + mergePolicy("t", "{", ""), "shop 90s 9", ""},
+		"a broken rule for conflicts":                     {rivals + mergePolicy("t", "{", "") + mergePolicy("u", newestWins, ""), "bank 3s open", "merge policy t failed"},
 	}
 	for parent, objects := range map[string]string{
 		"Gateway": gatewayLimits + slowRoute("shop/x"), "Module": module + slowRoute("shop/x"), "Mapping": module + rootMapping("shop/x", aboveLimits),

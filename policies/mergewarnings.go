@@ -30,7 +30,10 @@ func overruledWarning(r, earlier mergeResult, kind string) snapshot.Diagnostic {
 func (ps *policyState) checkMergePolicy(p *engine.Policy) {
 	ps.checkOrderIndependence(p)
 	if p.Broken != nil {
-		const consequence = "the merge policy is off, so later policies or the built-in rules decide"
+		consequence := "the merge policy fails on each claim that it matches, so the oldest object or the inherited number wins"
+		if ps.isOff(p) {
+			consequence = "the merge policy is off, so later policies or the built-in rules decide"
+		}
 		known := *p.Broken
 		if !slices.Contains(ps.diags, known) {
 			ps.diags = append(ps.diags, warningAbout(p, engine.CodeNoEffect, "", known.Message+"; "+consequence, known.Help))
@@ -58,8 +61,10 @@ func (ps *policyState) checkMergePolicy(p *engine.Policy) {
 
 // isCeiling reports whether the policy was written for Defaults. One without a condition on input.kind receives those too.
 func isCeiling(p *engine.Policy) bool {
-	return p.Mentions(kindDefaults) || p.Mentions(string(merge.ParentCeiling)) || p.Mentions(string(merge.ParentFloor))
+	return slices.ContainsFunc(ceilingWords, p.Mentions)
 }
+
+var ceilingWords = []string{kindDefaults, string(merge.ParentCeiling), string(merge.ParentFloor)}
 
 // checkDefaultsFields returns warnings about the fields of a result for Defaults, which may be nil.
 func (ps *policyState) checkDefaultsFields(p *engine.Policy, answer *resolution) (out []snapshot.Diagnostic) {

@@ -88,7 +88,9 @@ func mayWrite(p *engine.Policy, path []string) bool {
 // mutate evaluates and applies the mutate rules until the object stops changing. It returns the document for deny and warn.
 func (a *Admitter) mutate(ctx context.Context, e *objectState) *index.Document {
 	ps := a.state
-	if e.selection.mutations == nil {
+	sel := e.policies()
+	sel.prepare(ps.set, ps.cache)
+	if sel.mutations == nil {
 		return e.document
 	}
 	document := e.document
@@ -97,7 +99,7 @@ func (a *Admitter) mutate(ctx context.Context, e *objectState) *index.Document {
 	var applied []operation
 	for round := 0; ; round++ {
 		input := a.input(e.object, document, document == e.document)
-		answer := e.selection.mutations.About(ctx, document, ps.scopeOf(e.object).id, input, ps.store)
+		answer := sel.mutations.About(ctx, document, ps.scopeOf(e.object).id, input, ps.store)
 		e.failures = append(e.failures, answer.Failures...)
 		e.reads = append(e.reads, answer.Reads...)
 		ops := a.collectOperations(e, answer.Results)
@@ -208,6 +210,9 @@ func (e *objectState) addNote(d snapshot.Diagnostic) {
 func (a *Admitter) collectOperations(e *objectState, results []engine.Result) []operation {
 	ops := make([]operation, 0, len(results))
 	for _, r := range results {
+		if !e.counts(r) {
+			continue
+		}
 		o, problem := e.selection.parseOperation(r)
 		enforced := r.Policy.Spec.At(a.state.point) == policy.EnforceDeny
 		report := e.rejectMutation

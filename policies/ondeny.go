@@ -47,13 +47,12 @@ func (ps *policyState) appendForPlaces(diags []snapshot.Diagnostic, d snapshot.D
 	return diags
 }
 
-// reportForSource marks an error of a policy that matches only through a custom object. Such a policy may never have been evaluated
-// on the generated routes, so it stops them only after its owner has set match.sources.
+// reportForSource marks an error of a policy that matches only through a custom object, and has match.sources: false.
 func (ps *policyState) reportForSource(d *snapshot.Diagnostic, p *engine.Policy) {
 	help := d.Help
 	ps.reportOnly(d, p)
 	d.Help = help
-	d.Message += "; this acts as onDeny: report until the policy sets match.sources: true"
+	d.Message += "; this acts as onDeny: report, because the policy has match.sources: false"
 }
 
 // describesCluster reports whether the object only describes the cluster. Compliant routes depend on such an object, so a denial

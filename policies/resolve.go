@@ -47,7 +47,7 @@ func (a *Admitter) applyMergePolicies(m *claimState, entries, claims []*objectSt
 	for _, p := range ps.mergePolicies {
 		takesKinds := !slices.ContainsFunc(kinds, func(k snapshot.GroupKind) bool { return !p.Spec.Match.TakesKind(k) })
 		selects := func(o *snapshot.Object) bool { return ps.selectsAnyKind(p.Spec.Match, o) }
-		if p.Broken != nil || !takesKinds || !slices.ContainsFunc(objects, selects) {
+		if a.state.isOff(p) || !takesKinds || !slices.ContainsFunc(objects, selects) {
 			continue
 		}
 		r, hasResult := a.askMerge(p, m, claims, objects...)
@@ -302,6 +302,9 @@ func withSpec(original *snapshot.Object, spec map[string]any) (*snapshot.Object,
 
 // evaluateMerge evaluates the policy with the claims in several orders, and fails if the results differ.
 func (ps *policyState) evaluateMerge(p *engine.Policy, m *claimState, claims []*objectState) (*resolution, *engine.Rule, *engine.Failure) {
+	if p.Broken != nil {
+		return nil, nil, &engine.Failure{Policy: p, Code: engine.CodeBroken, Message: p.Broken.Message}
+	}
 	reversed := slices.Clone(claims)
 	slices.Reverse(reversed)
 	orders := [][]*objectState{claims, reversed}

@@ -53,8 +53,8 @@ func (a *Admitter) observeForTenants(changes []snapshot.Change, keys map[index.K
 func (a *Admitter) evaluateTenantPolicies(evaluated []*objectState) []*objectState {
 	for _, e := range evaluated {
 		var subjects []engine.Subject
-		if len(e.selection.tenant) > 0 {
-			subjects = []engine.Subject{a.subject(e.mutated, e.selection.tenant)}
+		if own := e.policies().tenant; len(own) > 0 {
+			subjects = []engine.Subject{a.subject(e.mutated, own)}
 		}
 		a.ledger.Submit(e.object.Ref, subjects)
 	}
@@ -67,6 +67,7 @@ func (a *Admitter) evaluateTenantPolicies(evaluated []*objectState) []*objectSta
 		e := a.objects[ref]
 		answer := withTenantAnswer(engine.Answer{Results: e.results, Failures: e.failures}, a.ledger.Answer(ref, 0))
 		e.results, e.failures = answer.Results, answer.Failures
+		a.recordReads(e, a.findCreationDenials(e, e.policies().tenant))
 		evaluated = append(evaluated, e)
 	}
 	slices.SortFunc(evaluated, compareByRef)

@@ -30,7 +30,7 @@ var descriptions = map[string]map[string]string{
 		"match.namespaceSelector":  "Label selector for the object's Namespace.",
 		"match.labels":             "Labels that the object must have.",
 		"match.tenants":            "Tenants whose objects are included.",
-		"match.sources":            "Enforces onDeny and onFailure for a Wasm module's routes and hosts that match only by the kind or labels of their custom object. By default, the gateway serves and reports them.",
+		"match.sources":            "With false, the gateway serves and only reports a Wasm module's denied routes and hosts, if they match only by the kind or labels of their custom object. The default is true.",
 		"parameters":               "Value of input.parameters. It is validated against the policy's schema.",
 		"enforcement":              "Effect of a denial. The default is deny.",
 		"points":                   "Enforcement points at which the policy is evaluated. The default is all.",

@@ -170,6 +170,11 @@ func (c *schemaCheck) expression(e *ast.Expr) bool {
 			c.negation(t, e.Location)
 		}
 	}
+	if not, isV2 := e.Terms.(*ast.Not); isV2 && len(not.Body) == 1 && !not.Body[0].Negated {
+		if t, isTerm := not.Body[0].Terms.(*ast.Term); isTerm {
+			c.negation(t, e.Location)
+		}
+	}
 	if c.checksKeys && e.IsCall() && e.Operator().Equal(ast.ObjectGet.Ref()) {
 		c.objectGet(e)
 	}

@@ -33,7 +33,7 @@ func TestInvalidFileIsReportedAndFailsClosed(t *testing.T) {
 	}
 	for name, c := range map[string]struct{ text, diagnostic, policy string }{
 		"conftest rules":   {"package main\n" + noSyntax, syntaxError, "p0.rego (broken)"},
-		"merge policy":     {mergeHead + noSyntax, syntaxError, ""},
+		"merge policy":     {mergeHead + noSyntax, syntaxError, "p0.rego (broken)"},
 		"nested package":   {"package chancery.route.a.b\n" + denyAll, "p0.rego:1: error CH-POLICY-021: package name chancery.route.a.b is not allowed", "p0.rego (broken)"},
 		"package of OPA":   {"package system.log\n" + denyAll, "p0.rego:1: error CH-POLICY-021: package name system.log is not allowed", ""},
 		"resolve function": {mergeHead + "resolve(x) := x", "p0.rego:2: error CH-POLICY-025: resolve must be a complete rule", "p (broken)"},

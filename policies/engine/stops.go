@@ -140,7 +140,7 @@ func (f *stopFinder) causes(reached ast.Body) (causes []Stop) {
 	last := reached[len(reached)-1]
 	needed := variablesOf(last)
 	for _, e := range slices.Backward(reached) {
-		bindsNeeded := !e.Negated && len(variablesOf(e).Intersect(needed)) > 0
+		bindsNeeded := !isNegation(e) && len(variablesOf(e).Intersect(needed)) > 0
 		if e == last || bindsNeeded {
 			needed.Update(variablesOf(e))
 			causes = append(causes, f.causesIn(e)...)
@@ -150,6 +150,14 @@ func (f *stopFinder) causes(reached ast.Body) (causes []Stop) {
 }
 
 func (f *stopFinder) causesIn(e *ast.Expr) (causes []Stop) {
+	if not, isV2 := e.Terms.(*ast.Not); isV2 {
+		for _, inner := range not.Body { // This body is no loop, and its failure is not the cause.
+			negated := *inner
+			negated.Negated = true
+			causes = append(causes, f.causesIn(&negated)...)
+		}
+		return causes
+	}
 	ast.WalkBodies(e, func(inner ast.Body) bool {
 		causes = append(causes, f.stopIn("the loop", inner)...)
 		return true
@@ -164,6 +172,12 @@ func (f *stopFinder) causesIn(e *ast.Expr) (causes []Stop) {
 		}
 	}
 	return causes
+}
+
+// isNegation covers both versions of Rego. In version 2, a negation has a body of its own.
+func isNegation(e *ast.Expr) bool {
+	_, isV2 := e.Terms.(*ast.Not)
+	return e.Negated || isV2
 }
 
 // asWritten returns the location of the innermost source expression around a compiled one. In a rule's head, that is at itself.

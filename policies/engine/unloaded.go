@@ -75,7 +75,7 @@ func (b *builder) failClosed(m *Module, cause *snapshot.Diagnostic) {
 // placeholders returns the broken policies that replace unloaded files and sources.
 func (b *builder) placeholders() (out []*Policy) {
 	for _, p := range b.unloaded {
-		if !mayDenyObjects(p.Package) {
+		if !mayDenyObjects(p.Package) && !p.IsMerge() {
 			continue // see brokenDependency
 		}
 		// A Policy object that names a missing package fails closed itself, with its own match.

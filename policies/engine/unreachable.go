@@ -42,6 +42,9 @@ func (s *Set) Unreachable(hasData func(tenant string, path []string) bool) (out 
 					input := s.knownInput(u, p, users[m])
 					out = append(out, u.schemaMismatches(m, compiled, input)...)
 					out = append(out, u.unknownKeys(p, m, compiled, input)...)
+					if input != nil { // Otherwise the input is not Chancery's, as in a Gatekeeper template.
+						out = append(out, s.absentArguments(u, m, users[m])...)
+					}
 				}
 			}
 		}

@@ -20,14 +20,15 @@ func TestPoliciesFollowTheCustomObject(t *testing.T) {
 		policy, code    string
 		served, reports bool
 	}{
-		"kind":                 {rule("route", "true", "kinds: [Page.example.com]"), "040", true, true},
-		"labels":               {rule("route", "true", "kinds: [HTTPRoute], labels: {tier: staff}"), "040", true, true},
-		"enforced":             {rule("route", "true", "kinds: [Page], sources: true"), "040", false, false},
+		"kind":                 {rule("route", "true", "kinds: [Page.example.com]"), "040", false, false},
+		"labels":               {rule("route", "true", "kinds: [HTTPRoute], labels: {tier: staff}"), "040", false, false},
+		"only reported":        {rule("route", "true", "kinds: [Page], sources: false"), "040", true, true},
+		"denied custom object": {rule("admission", "true", "kinds: [Page.example.com]"), "040", false, false},
 		"the route's own kind": {rule("route", "true", "kinds: [HTTPRoute, Page]"), "040", false, false},
 		"other labels":         {rule("route", "true", "labels: {tier: public}, sources: true"), "", true, false},
-		"failure":              {rule("route", fails, "kinds: [Page]"), "04", true, true},
-		"enforced failure":     {rule("route", fails, "kinds: [Page], sources: true"), "04", false, false},
-		"broken policy":        {rule("route", "input.route.absent", "kinds: [Page]"), "048", true, true},
+		"failure":              {rule("route", fails, "kinds: [Page], sources: false"), "04", true, true},
+		"enforced failure":     {rule("route", fails, "kinds: [Page]"), "04", false, false},
+		"broken policy":        {rule("route", "input.route.absent", "kinds: [Page]"), "048", false, false},
 		"admission policy":     {rule("admission", `input.object.kind == "HTTPRoute"`, "kinds: [Page], sources: true"), "037", true, false},
 		"input":                {rule("route", `[input.origin.kind, input.origin.source.labels.tier] == ["HTTPRoute", "staff"]`, ""), "040", false, false},
 		"exception":            {rule("route", "true", "") + exception("x"), "043", true, false},
@@ -41,7 +42,7 @@ func TestPoliciesFollowTheCustomObject(t *testing.T) {
 			if got := reaches(t, r.Program, appURL); got != c.served {
 				t.Errorf("served: %v\n%s", got, found)
 			}
-			if strings.Contains(found, "CH-POLICY-"+c.code) != (c.code != "") || strings.Contains(found, "match.sources: true") != c.reports {
+			if strings.Contains(found, "CH-POLICY-"+c.code) != (c.code != "") || strings.Contains(found, "match.sources: false") != c.reports {
 				t.Errorf("want the code %q, and a note on match.sources: %v\n%s", c.code, c.reports, found)
 			}
 		})
