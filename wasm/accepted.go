@@ -29,6 +29,8 @@ type acceptedVersion struct {
 	Rejected    []rejectedVersion `json:"rejected,omitempty"`
 	// Source is moduleHistory.acceptedSource.
 	Source string `json:"source,omitempty"`
+	// Predecessor is module.predecessor.
+	Predecessor string `json:"predecessor,omitempty"`
 }
 
 // rejectedVersion is a rejection that depended on live input or on an operator, so a new process could not repeat it.
@@ -91,6 +93,7 @@ func (mh *moduleHistory) persist() {
 		SHA256: mh.live.code.info.Digest.String(), Phases: s.Phases, Grant: &s.Grant, Settings: s.Settings,
 		FailurePolicy: s.Failure, Priority: s.Priority, Interpreter: s.Interpreter, Fresh: s.Fresh,
 	}}
+	v.Predecessor = mh.live.predecessor
 	for k, r := range mh.rejected {
 		if e, ok := errors.AsType[*fault.Error](r.err); ok && (r.stage == StageShadow || r.stage == StagePromoted) {
 			v.Rejected = append(v.Rejected, rejectedVersion{k.digest.String(), slices.Clone(mh.fingerprint[:]), r.version, r.stage, e.Code.ID, e.Message})
@@ -173,6 +176,7 @@ func (h *Host) loadAccepted(ctx context.Context, name string, v acceptedVersion)
 		return nil, err
 	}
 	m.signers = signers
+	m.predecessor = v.Predecessor
 	// The version may be another replica's. If the write fails, it is still recorded in memory.
 	_ = h.cache.recordPromotion(info.Manifest.Name, info.Manifest.Version, false)
 	copy(m.fingerprint[:], v.Fingerprint)

@@ -43,6 +43,8 @@ type module struct {
 	settings string // see Write.Settings
 	// manifest is that of the code, without the optional kinds that the grant lacks.
 	manifest *abi.Manifest
+	// predecessor is the digest of the version that this one has replaced, or "".
+	predecessor string
 	// warnings are the module's diagnostics about its settings.
 	warnings atomic.Pointer[[]abi.Diagnostic]
 	// fingerprint identifies the spec, and signers are the trusted keys that signed the code.

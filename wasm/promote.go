@@ -9,6 +9,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/wasm/fault"
 	"github.com/chancery-gateway/chancery/wasm/internal/safetext"
+	"github.com/chancery-gateway/chancery/wasm/source"
 )
 
 // watchPeriod tracks a newly promoted version for as long as a regression rolls it back.
@@ -35,6 +36,8 @@ type Promotion struct {
 	AcceptedElsewhere bool
 	// HoldWidening is set if the candidate has Shadow.HoldWidening and replaces a version.
 	HoldWidening bool
+	// HoldOpening is set if the candidate is a new version, which must not admit a request that the live one's guards reject.
+	HoldOpening bool
 	// Before and After are the live modules without and with the promotion. Runs on them are dry runs. They are valid until
 	// Config.Review returns and must not be released.
 	Before, After *Set
@@ -85,9 +88,21 @@ func (mh *moduleHistory) review(ctx context.Context, review func(context.Context
 	return review(ctx, Promotion{
 		Name: name, Upgrade: live != nil && !candidate.reverted, Replaces: live != nil, Revision: id, AcceptedElsewhere: elsewhere,
 		HoldWidening: candidate.spec.Shadow.HoldWidening && live != nil,
+		HoldOpening:  live != nil && candidate.isNewVersionOf(live),
 		Before:       &Set{host: h, modules: current.modules, dryRun: true},
 		After:        &Set{host: h, modules: append(others, candidate), dryRun: true},
 	})
+}
+
+// isNewVersionOf is false for a change of only the configuration, and for a return to the previous version, which must not wait
+// during an incident. It is also false for a bundled module, whose changes are part of an upgrade of Chancery.
+func (m *module) isNewVersionOf(live *module) bool {
+	file, isFile := m.spec.Source.(source.File)
+	if isFile && file.IsBundled() {
+		return false
+	}
+	digest := m.code.info.Digest
+	return digest != live.code.info.Digest && digest.String() != live.predecessor
 }
 
 // promote makes the module live by replacing the set atomically. It takes over the caller's reference.
@@ -97,6 +112,10 @@ func (mh *moduleHistory) promote(m *module) {
 	now := h.config.Now()
 	mh.live, mh.since, mh.watch = m, now, nil
 	if old != nil {
+		m.predecessor = old.predecessor
+		if m.code.info.Digest != old.code.info.Digest {
+			m.predecessor = old.code.info.Digest.String()
+		}
 		m.results.copyFrom(old.results, sameUnits(old, m))
 		mh.retain(old)
 		if counts, _ := old.stats.read(); h.config.Watch.Time > 0 && !m.reverted {

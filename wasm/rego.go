@@ -270,7 +270,8 @@ func rejectUnsignedRego(requiresSignatures bool) error {
 	if !requiresSignatures {
 		return nil
 	}
-	return fault.New(codeRegoUnsigned, "source.rego is not allowed with --module-keys, because its text has no signature")
+	return fault.New(codeRegoUnsigned, "source.rego is not allowed with --module-keys, because its text has no signature; "+
+		"that flag rejects every Rego translator, so use a signed Wasm module, or remove the flag")
 }
 
 // TryRego is Try for a spec with source.rego. It returns every error for which a host rejects the spec before running it.

@@ -109,7 +109,7 @@ func (mh *moduleHistory) adopt(stored SharedState) {
 	v, binary, ok := stored.decode()
 	if id := revision(v.Document.SHA256, v.Fingerprint); id != s.acceptedElsewhere {
 		s.acceptedElsewhere = id
-		if mh.reviewsAgainstLive() && fault.IsTemporary(mh.candidate.err) {
+		if fault.IsTemporary(mh.candidate.err) { // The other replica may have accepted a version that is held here.
 			mh.wake()
 		}
 	}

@@ -24,7 +24,12 @@ var changeID = regexp.MustCompile(`change-[0-9a-f]{16}`)
 
 func TestChartSetsMaxWithdrawnPercent(t *testing.T) {
 	const variable = `"name":"CHANCERY_MAX_WITHDRAWN_PERCENT"`
-	for values, want := range map[string]string{"{}": "", "{maxWithdrawnPercent: 0}": variable + `,"value":"0"`, "{maxWithdrawnPercent: 10}": variable + `,"value":"10"`} {
+	for values, want := range map[string]string{
+		"{}":                          variable + `,"value":"10"`,
+		"{maxWithdrawnPercent: null}": "",
+		"{maxWithdrawnPercent: 0}":    variable + `,"value":"0"`,
+		`{envRaw: "- {name: CHANCERY_MAX_WITHDRAWN_PERCENT, value: '30'}"}`: variable + `,"value":"30"`,
+	} {
 		env := asJSON(t, container(t, rendered(t, "chancery", "edge", values))["env"])
 		if got := regexp.MustCompile(variable + `,"value":"\w*"`).FindString(env); got != want {
 			t.Errorf("%s gives %q, want %q", values, got, want)

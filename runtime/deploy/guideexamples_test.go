@@ -63,8 +63,9 @@ func startExampleCluster(t *testing.T) *exampleCluster {
 	c.client = kubetest.NewClient(t, config)
 	c.client.Apply(kubetest.GatewayAPI(t))
 	c.client.Apply(string(deploy.CRDs))
+	// The limit is off, as for the gateway that reads the file. The objects of a page arrive at once, not in its order.
 	_, err := helm(t, "install", "chancery", "chart", "--namespace", "chancery", "--create-namespace", "--values", gatewayAPIValues,
-		"--set", "gatewayClassResource.enabled=false", "--kubeconfig", kubetest.Kubeconfig(t, config))
+		"--set", "gatewayClassResource.enabled=false,maxWithdrawnPercent=null", "--kubeconfig", kubetest.Kubeconfig(t, config))
 	c.check(err)
 	flags := []string{"--adopt-ingress-classes=nginx", "--adopt-gateway-classes=eg", "--drain-time=1s", "--publish-diagnostics=false", "--bind-address"}
 	c.pod = startRelease(t, c.cluster, c.client, "chancery", "chancery", append(flags, c.address)...)

@@ -205,6 +205,8 @@ spec:
           value: chancery
         - name: CHANCERY_DEFAULT_LISTENERS
           value: "true"
+        - name: CHANCERY_MAX_WITHDRAWN_PERCENT
+          value: "10"
         - name: HOME
           value: /tmp
         - name: CHANCERY_WEBHOOK_ADDRESS
@@ -315,7 +317,7 @@ webhooks:
     operations: [CREATE, UPDATE]
     resources: ["*"]
     scope: "*"
-  # Deletions get warnings and are never rejected.
+  # Deletions get warnings. Only that of a Policy can need a confirmation.
   - apiGroups: [chancery.dev]
     apiVersions: [v1alpha1]
     operations: [DELETE]
@@ -503,7 +505,7 @@ spec:
                         type: string
                       type: array
                     sources:
-                      description: Enforces onDeny and onFailure for a Wasm module's routes and hosts that match only by the kind or labels of their custom object. By default, the gateway serves and reports them.
+                      description: With false, the gateway serves and only reports a Wasm module's denied routes and hosts, if they match only by the kind or labels of their custom object. The default is true.
                       type: boolean
                     tenants:
                       description: Tenants whose objects are included.
@@ -2223,7 +2225,7 @@ spec:
                   type: object
                   description: Limits for the run on recorded inputs before a version is promoted. 0 disables a limit.
                   properties:
-                    holdWidening: {type: boolean, description: "Hold a version that widens access until the platform confirms it, also with force. The default is false."}
+                    holdWidening: {type: boolean, description: "Hold a version or configuration that widens access in any way until the platform confirms it, also with force. By default, only a new version that admits a request that a guard rejected is held."}
                     maxChanged: {type: integer, format: int64, minimum: 0, description: "Number of recorded units whose output may differ from the live version's. The default is no limit."}
                     maxSlowdown: {type: number, minimum: 0, description: "Factor by which time or fuel may exceed the live version's. The default is no limit."}
                 force: {type: boolean, description: "Allow a downgrade, and ignore the limits in shadow. The default is false."}

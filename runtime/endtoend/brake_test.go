@@ -216,9 +216,6 @@ func TestBrakeInTheWebhook(t *testing.T) {
 	}{
 		{strings.Replace(string(timeoutRule(30000, "")), "name: rule", "name: rule, namespace: default", 1), 9},
 		{"{apiVersion: chancery.dev/v1alpha1, kind: Tenant, metadata: {name: app}, spec: {owner: a@example.com, namespaces: [app]}}", 30},
-		{translator("2.0.0", 1), 9},
-		{"{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: p, namespace: app}, spec: {" +
-			"targetRefs: [{group: getambassador.io, kind: Host, name: h}], basicAuth: {secretRef: {name: absent}}}}", 30},
 	} {
 		review := func(code int, text, percent, id string) string {
 			t.Helper()
@@ -235,4 +232,65 @@ func TestBrakeInTheWebhook(t *testing.T) {
 		review(0, allowed, fmt.Sprint(100*c.stopped/30), "change-0")
 		review(0, allowed, "off", "change-0")
 	}
+}
+
+// reviewWithBrake returns the response to a request under a limit of 20%. object and old are YAML, or "".
+func reviewWithBrake(t *testing.T, cluster, operation, object, old string, wantCode int, want string) string {
+	t.Helper()
+	asJSON := func(text string) []byte {
+		converted, err := yaml.YAMLToJSON([]byte(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return converted
+	}
+	const request = `{"kind": "AdmissionReview", "request": {"uid": "u", "operation": %q, "object": %s, "oldObject": %s}}`
+	file := tempFile(t, "review.json", fmt.Sprintf(request, operation, asJSON(object), asJSON(old)))
+	return expectCommand(t, wantCode, want, "check", "--admission-review", file, tempFile(t, "cluster.yaml", cluster), "--max-withdrawn-percent", "20")
+}
+
+func TestBrakeAdmitsRoutePoliciesThatAddAGuard(t *testing.T) {
+	t.Parallel()
+	routes := (&brakeSite{port: 8080, backend: 80}).routes(10, 19)
+	policy := func(target, settings string) string {
+		return "{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: p, namespace: app}, spec: {" +
+			"targetRefs: [{group: getambassador.io, kind: Host, name: " + target + "}], " + settings + "}}\n"
+	}
+	const login = "basicAuth: {secretRef: {name: absent}}"
+	const allowed = `"allowed": true`
+	reviewWithBrake(t, routes, "CREATE", policy("h", login), "", 0, allowed)
+	for _, stored := range []string{policy("h", "ipDeny: [192.0.2.0/24]"), policy("other", login)} {
+		reviewWithBrake(t, join(routes, stored), "UPDATE", policy("h", login), stored, 0, allowed)
+	}
+	restricted := policy("h", "restrictedPaths: {prefixes: [/absent]}")
+	reviewWithBrake(t, join(routes, restricted), "UPDATE", policy("h", "restrictedPaths: {prefixes: [/absent, /20, /21, /22, /23, /24, /25]}"), restricted, 0, allowed)
+
+	// This rejection leaves the working login in place.
+	secret := "{apiVersion: v1, kind: Secret, metadata: {name: users, namespace: app}, stringData: {.htpasswd: 'a:{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g='}}\n"
+	stored := policy("h", "basicAuth: {secretRef: {name: users}}")
+	reviewWithBrake(t, join(routes, secret, stored), "UPDATE", policy("h", login), stored, 1, "CH-RUN-030")
+}
+
+func TestBrakeCoversTheDeletionOfAPolicy(t *testing.T) {
+	t.Parallel()
+	policy := func(metadata, rule, options string) string {
+		return fmt.Sprintf("{apiVersion: chancery.dev/v1alpha1, kind: Policy, metadata: {namespace: default, %s}, spec: {rego: %q, match: {kinds: [Mapping]}, %s}}\n",
+			metadata, "package chancery.admission."+rule, options)
+	}
+	defaultOwner := func(confirmed string) string {
+		return policy("name: default, annotations: {chancery.dev/confirm-withdrawal: "+confirmed+"}",
+			"fill\n"+`mutate contains {"op": "default", "path": "metadata.labels.owner", "value": "a"}`, "writes: [metadata.labels]")
+	}
+	needsOwner := policy("name: owner", "owner\n"+`deny contains "no owner" if not input.object.metadata.labels.owner`, "")
+	cluster := join((&brakeSite{port: 8080, backend: 80}).routes(10, 19), defaultOwner("none"), needsOwner)
+
+	rejection := reviewWithBrake(t, cluster, "DELETE", "", defaultOwner("none"), 1, "the deletion would stop")
+	for _, want := range []string{"(Mapping/app/", "more)", "onDeny: report", "kubectl annotate --overwrite namespace default"} {
+		if !strings.Contains(rejection, want) {
+			t.Errorf("the rejection lacks %q: %s", want, rejection)
+		}
+	}
+	const allowed = `"allowed": true`
+	reviewWithBrake(t, cluster, "DELETE", "", defaultOwner(confirmationHint.FindStringSubmatch(rejection)[1]), 0, allowed)
+	reviewWithBrake(t, cluster, "DELETE", "", needsOwner, 0, allowed)
 }

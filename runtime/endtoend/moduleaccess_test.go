@@ -26,7 +26,23 @@ func TestModuleUpgradeThatWidensAccessIsReportedOrHeld(t *testing.T) {
 	g := start(t, map[string]string{"site.yaml": join(plainSite(port, b.port), auth, homePage)}, "--modules", filepath.Dir(file))
 	warning := func() string { return g.diagnosticMessage("CH-EXTEND-031", "/") }
 
+	health := fmt.Sprint(g.health)
+	status := func() string { return expectCommand(t, 0, "", "status", "--health-port", health) }
+	confirmHeldVersion := func() {
+		t.Helper()
+		id := ""
+		testenv.Eventually(t, "the wider version is held", func() bool {
+			id = regexp.MustCompile(`change-\w+`).FindString(status())
+			return id != ""
+		})
+		if got := plainStatus(port, "/admin/"); got != 403 {
+			t.Errorf("got %d while the version is held", got)
+		}
+		g.write("confirm.yaml", "{apiVersion: v1, kind: Namespace, metadata: {name: default, annotations: {chancery.dev/confirm-withdrawal: "+id+"}}}")
+	}
+
 	put(t, file, version("1.1.0", true))
+	confirmHeldVersion()
 	testenv.Eventually(t, "the open route and its warning", func() bool { return plainStatus(port, "/admin/") == 200 && warning() != "" })
 	for _, want := range []string{"version 1.1.0", "access weakened", "/admin/"} {
 		if !strings.Contains(warning(), want) {
@@ -35,22 +51,15 @@ func TestModuleUpgradeThatWidensAccessIsReportedOrHeld(t *testing.T) {
 	}
 	put(t, file, version("1.2.0", false))
 	testenv.Eventually(t, "a stricter version has no warning", func() bool { return plainStatus(port, "/admin/") == 403 && warning() == "" })
+	g.remove("confirm.yaml")
+	put(t, file, version("1.1.0", true))
+	testenv.Eventually(t, "a return to the previous version is not held", func() bool { return plainStatus(port, "/admin/") == 200 })
 
 	put(t, strings.TrimSuffix(file, "wasm")+"json", []byte(`{"shadow": {"holdWidening": true}}`))
 	put(t, file, version("1.3.0", false))
-	health := fmt.Sprint(g.health)
-	status := func() string { return expectCommand(t, 0, "", "status", "--health-port", health) }
-	testenv.Eventually(t, "an equal version is not held", func() bool { return strings.Contains(status(), "translator m 1.3.0") })
+	testenv.Eventually(t, "a stricter version is not held", func() bool { return strings.Contains(status(), "translator m 1.3.0") })
 	put(t, file, version("1.4.0", true))
-	id := ""
-	testenv.Eventually(t, "the wider version is held", func() bool {
-		id = regexp.MustCompile(`change-\w+`).FindString(status())
-		return id != ""
-	})
-	if got := plainStatus(port, "/admin/"); got != 403 {
-		t.Errorf("got %d while the version is held", got)
-	}
-	g.write("confirm.yaml", "{apiVersion: v1, kind: Namespace, metadata: {name: default, annotations: {chancery.dev/confirm-withdrawal: "+id+"}}}")
+	confirmHeldVersion()
 	testenv.Eventually(t, "the confirmed version", func() bool { return plainStatus(port, "/admin/") == 200 })
 	g.remove("confirm.yaml")
 	put(t, file, version("1.5.0", false))

@@ -19,7 +19,7 @@ type Change struct {
 	// Early means that Without may lack routes that are about to be served: another Wasm module is still loading, or Snapshot
 	// lacks a kind that one reads.
 	Early bool
-	// Widening is the first result of Options.CompareAccess. It is set only for Options.Review, and only with HoldWidening.
+	// Widening is the change of access that HoldWidening or HoldOpening holds, or "". It is set only for Options.Review.
 	Widening string
 }
 

@@ -36,8 +36,11 @@ func (m *Modules) review(ctx context.Context, p wasm.Promotion) error {
 	compare := sync.OnceValue(func() Comparison { return m.compare(ctx, p) })
 	if m.options.Review != nil {
 		c := m.change(p)
-		if p.HoldWidening {
+		switch {
+		case p.HoldWidening:
 			c.Widening = cmp.Or(compare().Widenings...)
+		case p.HoldOpening:
+			c.Widening = compare().Opening
 		}
 		if err := m.options.Review(ctx, c); err != nil {
 			return err

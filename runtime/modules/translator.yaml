@@ -118,7 +118,7 @@ spec:
                   type: object
                   description: Limits for the run on recorded inputs before a version is promoted. 0 disables a limit.
                   properties:
-                    holdWidening: {type: boolean, description: "Hold a version that widens access until the platform confirms it, also with force. The default is false."}
+                    holdWidening: {type: boolean, description: "Hold a version or configuration that widens access in any way until the platform confirms it, also with force. By default, only a new version that admits a request that a guard rejected is held."}
                     maxChanged: {type: integer, format: int64, minimum: 0, description: "Number of recorded units whose output may differ from the live version's. The default is no limit."}
                     maxSlowdown: {type: number, minimum: 0, description: "Factor by which time or fuel may exceed the live version's. The default is no limit."}
                 force: {type: boolean, description: "Allow a downgrade, and ignore the limits in shadow. The default is false."}

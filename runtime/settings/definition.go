@@ -95,7 +95,7 @@ var definitions = []*Definition{
 	text("policy-log-mask", "", "Comma-separated `list` of decision log fields to redact: object, tenant, message, path.", func(s *Settings) *string { return &s.PolicyLogMask }),
 
 	text("modules", "", "Watched `directory` of Wasm modules. NAME.json holds the settings and grant of NAME.wasm.", func(s *Settings) *string { return &s.Modules }),
-	text("module-keys", "", "Public key `directory` (PEM). Each Wasm module must be signed with one of the keys.", func(s *Settings) *string { return &s.ModuleKeys }),
+	text("module-keys", "", "Public key `directory` (PEM). Each Wasm module must be signed with one of the keys, and every Rego translator is rejected.", func(s *Settings) *string { return &s.ModuleKeys }),
 
 	choice("log-level", "info", "Chancery's log level.", []string{"debug", "info", "warn", "error"}, func(s *Settings) *string { return &s.LogLevel }, Variable{"AES_LOG_LEVEL", aesLevel}),
 	choice("log-format", "text", "Log format.", []string{"text", "json"}, func(s *Settings) *string { return &s.LogFormat }, Variable{"AMBASSADOR_JSON_LOGGING", jsonLogging}),

@@ -54,6 +54,12 @@ func (File) Remote() bool { return false }
 // String returns the path.
 func (f File) String() string { return f.Path }
 
+// IsBundled reports whether the file is one of the image's Wasm modules, for which the chart has Translators.
+func (f File) IsBundled() bool {
+	const dir = "/usr/share/chancery/modules/"
+	return f.Path == dir+"ingress-nginx.wasm" || f.Path == dir+"envoy-gateway/envoy-gateway.wasm"
+}
+
 // Fetch reads the file, and its signature where there is one beside it.
 func (f File) Fetch(ctx context.Context) (*Artifact, error) {
 	module, err := readFile(f.Path, MaxModule)

@@ -11,9 +11,6 @@ env:
   # Create Envoy's traffic statistics of a backend with its first request, which saves memory for idle backends.
   CHANCERY_DEFER_BACKEND_STATS: "true"
 
-# Hold a change of policies or Wasm modules that would stop more than a tenth of the routes.
-maxWithdrawnPercent: 10
-
 # A JSON access log, span attributes and metrics that name each request's tenant and route.
 trafficAttribution: true
 

@@ -436,7 +436,7 @@ policySources:
 
 # Hold a change of policies or Wasm modules that would stop more than this percentage of the served routes, until it is confirmed.
 # 0 allows no route to stop, and null turns the check off. See docs/reference/rollouts.md.
-maxWithdrawnPercent: null
+maxWithdrawnPercent: 10
 
 # Custom kinds that Wasm modules read. The chart grants read access to them and sends them to the admission webhook, so that a
 # Wasm module can reject them. `status: true` also permits the conditions of a Translator's grant.status. See docs/reference/wasm-modules.md.

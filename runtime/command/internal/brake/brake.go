@@ -1,11 +1,10 @@
 // Package brake implements --max-withdrawn-percent. It evaluates one snapshot without and with a change of policies or Wasm modules,
-// and holds the change if it would stop too many routes and is not confirmed. It holds a Wasm module's version for
-// shadow.holdWidening in the same way.
+// and holds the change if it would stop too many routes and is not confirmed. It holds a translator's version that
+// widens access in the same way.
 package brake
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -19,17 +18,18 @@ import (
 )
 
 var codeHeld = snapshot.Notice.Code("CH-RUN-030", "A change waits for confirmation",
-	"A revision of --policies or of a translator, or an object in the admission webhook, would remove or close "+
-		"more routes than --max-withdrawn-percent allows. Or a version of a translator with shadow.holdWidening "+
-		"would widen access, which needs no such limit. If the first version of a required translator is held, there "+
+	"A revision of --policies or of a translator, or a change in the admission webhook, would remove or close "+
+		"more routes than --max-withdrawn-percent allows. Or a new version of a translator would admit a request that a "+
+		"guard rejects, or widen access at all with shadow.holdWidening, which needs no such limit. "+
+		"If the first version of a required translator is held, there "+
 		"is no version to keep, so it counts as a translator that cannot load. The confirming annotation works on a "+
 		"platform namespace, and on a chancery.dev or getambassador.io resource in one. Use a resource with "+
-		"--single-namespace, where Chancery does not read Namespaces. A Policy, Tenant or RoutePolicy that the "+
-		"webhook rejected can also carry the annotation for its own change.",
-	"Fix the routes or the change. If the change is deliberate, confirm it with the annotation that the message names.")
+		"--single-namespace, where Chancery does not read Namespaces. An object whose change or deletion the "+
+		"webhook rejected can also carry the annotation itself.",
+	"Fix the routes or the change. A policy with onDeny: report keeps serving the routes that it denies. If the change is deliberate, run the command in the message.")
 
 var codeDeferred = snapshot.Notice.Code("CH-RUN-031", "A new translator version waits for the start",
-	"With --max-withdrawn-percent or shadow.holdWidening, a new process starts with the accepted version, and then compares the new one with it. "+
+	"A new process starts with the accepted version of a translator, and then compares the new one with it. "+
 		"A held first version waits until the other translators have loaded, and the kinds that they read are listed.",
 	"No action is needed.")
 
@@ -156,22 +156,5 @@ func (b *Brake) holds(m *measurement, s *snapshot.Snapshot) bool {
 	return needsConfirmation && !platformConfirms(s, b.config().Settings, m.id)
 }
 
-// describe returns the effect of a change as a sentence without its subject, which the caller adds.
-func (b *Brake) describe(m *measurement) string {
-	if m.err != nil {
-		return fmt.Sprintf("cannot be checked against --max-withdrawn-percent: %v", m.err)
-	}
-	return fmt.Sprintf("would stop %d of %d served routes, such as %s, and --max-withdrawn-percent is %d", len(m.stopped), m.served, m.stopped[0], b.limit())
-}
-
-// confirmation returns the instruction for confirming a change on the named object.
-func confirmation(id, object string) string {
-	return fmt.Sprintf("if this is deliberate, add the annotation %s=%s to %s", annotation, id, object)
-}
-
 // IsHeld reports whether a code is that of a held revision.
 func IsHeld(code string) bool { return code == codeHeld.ID }
-
-func (b *Brake) platformObject() string {
-	return "Namespace " + b.config().Settings.Namespace + ", or to a Chancery or Emissary resource in it"
-}

@@ -11,7 +11,7 @@ import (
 )
 
 var descHeld = prometheus.NewDesc("chancery_held_revisions",
-	"Revisions that --max-withdrawn-percent or shadow.holdWidening holds. The source is policies or modules.", []string{"source"}, nil)
+	"Revisions that wait for a confirmation, because they would stop routes or widen access. The source is policies or modules.", []string{"source"}, nil)
 
 // Describe implements prometheus.Collector.
 func (*Brake) Describe(out chan<- *prometheus.Desc) { out <- descHeld }

@@ -39,7 +39,7 @@ func (b *Brake) ReviewPolicies(ctx context.Context, active, next *policies.Suppl
 	}
 	if b.holds(m, s) {
 		rejections = []snapshot.Diagnostic{{Severity: snapshot.Error, Code: codeHeld, Confirmation: id,
-			Message: "the new revision of --policies is held: it " + b.describe(m) + "; " + confirmation(id, b.platformObject())}}
+			Message: "the new revision of --policies is held: it " + b.describe(m) + "; " + reportAdvice + "; " + b.confirmation(id, b.platformResource())}}
 	} else {
 		m = nil
 	}
@@ -68,7 +68,7 @@ func (b *Brake) ReviewModule(ctx context.Context, c modules.Change) error {
 	starting := b.served.Load() == nil
 	wasHeld := slices.Contains(b.Unloaded(), c.Name)
 	firstInstallation := starting && !c.Replaces && !wasHeld
-	needsReview := b.HasLimit() || c.HoldWidening
+	needsReview := b.HasLimit() || c.HoldWidening || c.HoldOpening
 	if !needsReview || firstInstallation || c.AcceptedElsewhere {
 		return nil
 	}
@@ -101,10 +101,16 @@ func (b *Brake) ReviewModule(ctx context.Context, c modules.Change) error {
 	if b.exceedsLimit(m) {
 		reasons = append(reasons, "it "+b.describe(m))
 	}
-	if m.widening != "" {
+	switch {
+	case !c.Replaces:
+		reasons = append(reasons, firstVersionAdvice)
+	case m.widening == "":
+	case c.HoldWidening:
 		reasons = append(reasons, "shadow.holdWidening is set, and access "+m.widening)
+	default:
+		reasons = append(reasons, "access "+m.widening)
 	}
-	rejection := fault.Retry(codeHeld, "%s; %s", strings.Join(reasons, "; "), confirmation(m.id, b.platformObject()))
+	rejection := fault.Retry(codeHeld, "%s; %s", strings.Join(reasons, "; "), b.confirmation(m.id, b.platformResource()))
 	rejection.Confirmation = m.id
 	return rejection
 }

@@ -51,11 +51,16 @@ func (srv *process) compareModule(ctx context.Context, c modules.Change) modules
 		evaluator := evaluate.Evaluator{Compiler: config.NewCompiler(), Fallback: fallback}
 		r, err := evaluator.Evaluate(ctx, c.Snapshot)
 		if err != nil {
-			return modules.Comparison{Widenings: []string{"may widen: the versions cannot be compared: " + err.Error()}}
+			unknown := "may widen: the versions cannot be compared: " + err.Error()
+			return modules.Comparison{Widenings: []string{unknown}, Opening: unknown}
 		}
 		results = append(results, r)
 	}
 	widenings := new(access.Comparer).Warnings(results[0], results[1], true)
 	stopped, served := brake.Stopped(results[0], results[1])
-	return modules.Comparison{Widenings: widenings, Stopped: stopped, Served: served}
+	comparison := modules.Comparison{Widenings: widenings, Stopped: stopped, Served: served}
+	if c.HoldOpening && len(widenings) > 0 {
+		comparison.Opening = new(access.Comparer).Opening(results[0], results[1])
+	}
+	return comparison
 }

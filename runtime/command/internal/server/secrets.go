@@ -17,6 +17,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/kube"
+	"github.com/chancery-gateway/chancery/wasm/source"
 )
 
 // secretMentions makes the cluster source read the Secrets that files, policies, settings and previous versions name. It is nil
@@ -116,17 +117,11 @@ func objectsOf(s *policies.Supply) *snapshot.Snapshot {
 	return snapshot.Empty().Derive(objects, nil, nil)
 }
 
-// shippedModules are the Wasm modules of the image. They take the names of Secrets from the objects that they read.
-var shippedModules = []string{
-	"/usr/share/chancery/modules/ingress-nginx.wasm",
-	"/usr/share/chancery/modules/envoy-gateway/envoy-gateway.wasm",
-}
-
 // mutateRule matches every Rego module that has a mutate rule. A match in a comment only causes more reads.
 var mutateRule = regexp.MustCompile(`\bmutate\b`)
 
 // computesSecretNames reports whether an object can lead to the use of a Secret whose name no text has. That is true for a mutating
-// Policy, and for a Translator other than the shipped ones. Tenants can have neither.
+// Policy, and for a Translator other than the bundled ones. Tenants can have neither.
 func computesSecretNames(o *snapshot.Object, platformNamespaces []string) bool {
 	kind := o.GroupKind()
 	if kind != policy.KindPolicy && kind != modules.KindTranslator {
@@ -151,7 +146,8 @@ func computesSecretNames(o *snapshot.Object, platformNamespaces []string) bool {
 		if doc.Spec.Source.Rego != "" { // The phase xds runs after the Secrets have been selected.
 			return doc.Spec.Attach != nil
 		}
-		return !slices.Contains(shippedModules, doc.Spec.Source.File)
+		// The bundled modules take the names of Secrets from the objects that they read.
+		return !source.File{Path: doc.Spec.Source.File}.IsBundled()
 	}
 	fromLibrary, _ := library.Find(doc.Spec.Library)
 	mutates := func(m engine.Module) bool { return mutateRule.Match(m.Text) }

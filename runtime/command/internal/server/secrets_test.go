@@ -2,10 +2,11 @@ package server
 
 import (
 	"os"
-	"strings"
+	"regexp"
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/wasm/source"
 )
 
 func TestWhichObjectsComputeSecretNames(t *testing.T) {
@@ -19,7 +20,7 @@ func TestWhichObjectsComputeSecretNames(t *testing.T) {
 		"a denying library policy":  {"Policy", "edge", `{"library": "no_wildcard_hosts"}`, false},
 		"a mutating library policy": {"Policy", "edge", `{"library": "default_timeout"}`, true},
 		"a tenant's Policy":         {"Policy", "shop", `{"rego": "package a\nmutate contains 1 if true"}`, false},
-		"a shipped Translator":      {"Translator", "edge", `{"source": {"file": "` + shippedModules[0] + `"}}`, false},
+		"a shipped Translator":      {"Translator", "edge", `{"source": {"file": "/usr/share/chancery/modules/ingress-nginx.wasm"}}`, false},
 		"another file":              {"Translator", "edge", `{"source": {"file": "/usr/share/chancery/modules/own.wasm"}}`, true},
 		"an image":                  {"Translator", "edge", `{"source": {"image": "registry.example.com/m:1"}}`, true},
 		"Rego in the phase xds":     {"Translator", "edge", `{"source": {"rego": "package a"}}`, false},
@@ -45,9 +46,13 @@ func TestShippedModulesAreThoseOfTheChart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, file := range shippedModules {
-		if !strings.Contains(string(chart), "{file: "+file+"}") {
-			t.Errorf("the chart has no Translator for %s", file)
+	files := regexp.MustCompile(`\{file: (.*)\}`).FindAllStringSubmatch(string(chart), -1)
+	if len(files) != 2 {
+		t.Fatalf("the chart has Translators for %v", files)
+	}
+	for _, file := range files {
+		if !(source.File{Path: file[1]}).IsBundled() {
+			t.Errorf("%s does not count as bundled", file[1])
 		}
 	}
 }

@@ -138,7 +138,7 @@ spec:
                         type: string
                       type: array
                     sources:
-                      description: Enforces onDeny and onFailure for a Wasm module's routes and hosts that match only by the kind or labels of their custom object. By default, the gateway serves and reports them.
+                      description: With false, the gateway serves and only reports a Wasm module's denied routes and hosts, if they match only by the kind or labels of their custom object. The default is true.
                       type: boolean
                     tenants:
                       description: Tenants whose objects are included.
@@ -1941,7 +1941,7 @@ spec:
                   description: Limits for the run on recorded inputs before a version is promoted. 0 disables a limit.
                   properties:
                     holdWidening:
-                      description: Hold a version that widens access until the platform confirms it, also with force. The default is false.
+                      description: Hold a version or configuration that widens access in any way until the platform confirms it, also with force. By default, only a new version that admits a request that a guard rejected is held.
                       type: boolean
                     maxChanged:
                       description: Number of recorded units whose output may differ from the live version's. The default is no limit.

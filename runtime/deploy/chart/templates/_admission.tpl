@@ -5,7 +5,7 @@
   operations: [CREATE, UPDATE]
   resources: ["*"]
   scope: "*"
-# Deletions get warnings and are never rejected.
+# Deletions get warnings. Only that of a Policy can need a confirmation.
 - apiGroups: [chancery.dev]
   apiVersions: [v1alpha1]
   operations: [DELETE]

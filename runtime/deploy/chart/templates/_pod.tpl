@@ -152,7 +152,7 @@ spec:
     {{- if $.Values.trafficAttribution }}
     {{- $_ := set $env "CHANCERY_TRAFFIC_ATTRIBUTION" "true" }}
     {{- end }}
-    {{- if not (kindIs "invalid" $.Values.maxWithdrawnPercent) }}
+    {{- if not (or (kindIs "invalid" $.Values.maxWithdrawnPercent) $proxy (has "CHANCERY_MAX_WITHDRAWN_PERCENT" $defined)) }}
     {{- $_ := set $env "CHANCERY_MAX_WITHDRAWN_PERCENT" (toString (int $.Values.maxWithdrawnPercent)) }}
     {{- end }}
     {{- range $policySecrets }}

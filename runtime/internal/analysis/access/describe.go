@@ -3,6 +3,7 @@ package access
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -27,6 +28,7 @@ func (d *differ) describe(w *Widening) (c Change, widens bool) {
 		}
 		c.Message += "; before, " + before
 		d.addGuardedPath(&c, w, w.site.conn.next.services(w.Route))
+		c.wasDenied = w.wasDenied()
 		c.IsNewAddress = w.Baseline == nil && c.Certain && len(c.Guards) == 0
 	default:
 		widens = d.describeRerouted(&c, w)
@@ -189,6 +191,18 @@ func owners(backends []Backend, origins []ir.Origin, tenant func(string) string)
 		out = append(out, cmp.Or(tenant(b.Namespace), "namespace "+b.Namespace))
 	}
 	return out
+}
+
+// wasDenied reports whether the baseline's fixed response did the job of a guard, which the exposed route lacks.
+func (w *Widening) wasDenied() bool {
+	if w.Baseline == nil || w.Baseline.Direct == nil {
+		return false
+	}
+	response := w.Baseline.Direct
+	if response.Reason == ir.ReasonInvalidPolicy { // A login without its Secret may be repaired, but not dropped.
+		return isOpen(w.served().guards())
+	}
+	return response.Status == http.StatusUnauthorized || response.Status == http.StatusForbidden
 }
 
 func rejection(r *ir.Route) string {

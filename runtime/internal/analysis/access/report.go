@@ -54,6 +54,9 @@ type Change struct {
 	IsNewAddress, IsOtherBackend bool `json:"-"`
 	// Hosts are those of all examples that the change stands for.
 	Hosts []string `json:"-"`
+
+	// wasDenied is Widening.wasDenied.
+	wasDenied bool
 }
 
 // Diff compares two results. tenant returns the Tenant of a namespace, or ""; a namespace without one counts as its own tenant.

@@ -30,3 +30,17 @@ func (c *Comparer) Warnings(before, after *translators.Result, exposure bool) (l
 	}
 	return lines
 }
+
+// Opening describes a request that a guard rejects before and that is certainly admitted after, like a line of Warnings. It returns
+// "" if there is none. Its work has no bound, so that many new routes cannot hide one lost guard.
+func (c *Comparer) Opening(before, after *translators.Result) string {
+	oneTenant := func(string) string { return "" } // A move to another tenant's backend skips no guard.
+	changes, _ := c.DiffWithin(before, after, oneTenant, 0)
+	for _, change := range changes {
+		skipsGuard := change.Kind == Weakened || change.wasDenied
+		if skipsGuard && change.Certain {
+			return change.String()
+		}
+	}
+	return ""
+}
