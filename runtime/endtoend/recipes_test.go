@@ -70,6 +70,28 @@ func TestRecipesDoNotConflict(t *testing.T) {
 	}
 }
 
+// A patch would end the running calls of an AuthService, which failure_mode_allow then admits.
+func TestRecipesForAllClustersSkipTheAuthService(t *testing.T) {
+	t.Parallel()
+	const skip = `is_guard_server if input.origins[_].kind == "AuthService"`
+	site := join(plainSite(8080, 9000), object("AuthService", "auth", "auth_service: checker"),
+		object("Mapping", "named", `hostname: "*", prefix: /named/, service: web`))
+	patchesAuthService := func(manifest string) bool {
+		before := tempFile(t, "before.yaml", site)
+		after := tempFile(t, "after.yaml", join(site, strings.Replace(manifest, "namespace: chancery", "namespace: app", 1)))
+		return strings.Contains(expectCommand(t, 0, "Mapping/app/named", "diff", "--namespace", "app", before, after), "checker")
+	}
+	for _, r := range readRecipes(t) {
+		if strings.Contains(r.manifest, "not is_guard_server") && !strings.Contains(r.manifest, skip) {
+			t.Errorf("%s skips only the servers of RoutePolicies", r.name)
+		}
+		if r.name == "dns-refresh" {
+			testenv.Equal(t, "the recipe patches it", patchesAuthService(r.manifest), false)
+			testenv.Equal(t, "without the rule, the recipe patches it", patchesAuthService(strings.Replace(r.manifest, skip, "", 1)), true)
+		}
+	}
+}
+
 // apply adds a Translator until the test ends, and then waits for the plain configuration.
 func (s *recipeSite) apply(t *testing.T, manifest string, plain activeResources) {
 	s.write("recipe.yaml", s.values.Replace(manifest))

@@ -13,6 +13,8 @@ spec:
     rego: |
       package chancery.translate.request_id
 
+      import rego.v2
+
       mutate contains {"op": "set", "path": path, "value": true} if {
         input.object.filterChains[i].filters[j].name == "envoy.filters.network.http_connection_manager"
         path := sprintf("/filterChains/%d/filters/%d/typedConfig/alwaysSetRequestIdInResponse", [i, j])

@@ -4,6 +4,8 @@
 #   match: {tenants: [books, music]}
 package chancery.route.timeouts
 
+import rego.v2
+
 deny contains "the timeout must be between 1 ms and 30 s" if {
 	input.route.action == "forward"
 	not bounded(input.route.timeout_ms)
