@@ -1,0 +1,94 @@
+package gatewayapi
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	gw "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+)
+
+// This file keeps a Gateway that asks for an internal load balancer off a public main Service.
+
+var (
+	// balancerKey matches the key of a provider's annotation, as opposed to a team's own, such as example.com/internal.
+	balancerKey = regexp.MustCompile(`load-?balancer|lb\b`)
+	// internalSwitch matches the keys that make a load balancer internal with any value but false. On AWS, that can be 0.0.0.0/0.
+	internalSwitch = regexp.MustCompile(`[-/](internal|internal-load-balancer|internal-subnetid|internal-vpc|private|disable-public-network)$`)
+	// internalChoice matches a "key=value" that selects an internal load balancer.
+	internalChoice = regexp.MustCompile(`(?i)[-/](type|scheme|loadbalancer-network|address-pool)=(internal|private|intranet|inner)$`)
+)
+
+// internalAnnotation returns the key of an annotation that asks for an internal load balancer, or "".
+func internalAnnotation[K, V ~string](annotations map[K]V) string {
+	for _, k := range sortedKeys(annotations) {
+		key, value := string(k), string(annotations[k])
+		isSwitchedOn := internalSwitch.MatchString(key) && !strings.EqualFold(value, "false")
+		isInternal := isSwitchedOn || internalChoice.MatchString(key+"="+value)
+		if isInternal && balancerKey.MatchString(key) {
+			return key
+		}
+	}
+	return ""
+}
+
+// askedPrivate returns the key of the annotation with which the Gateway asks for an internal load balancer, or "".
+func (g *gatewayPlan) askedPrivate() string {
+	written := g.object.Spec.(*gw.GatewaySpec) // The spec of an adopted plan lacks the annotations.
+	return internalAnnotation(value(written.Infrastructure, gw.GatewayInfrastructure{}).Annotations)
+}
+
+// keepPrivate gives such a Gateway its own Service, unless the main Service is internal too.
+func (f *FrontEnd) keepPrivate(g *gatewayPlan, v *snapshot.View) {
+	usesMainService := g.services != nil && g.service == ""
+	if !usesMainService || g.askedPrivate() == "" {
+		return
+	}
+	main := v.Service(f.options.Namespace, g.services.Template)
+	if main == nil || internalAnnotation(main.Annotations) == "" {
+		g.service = g.services.ownName(g.object)
+	}
+}
+
+// rejectPublished rejects a listener of such a Gateway that a public main Service routes to. That is possible only if the
+// installation creates no Services.
+func (t *translation) rejectPublished(g *gatewayPlan, s *section) {
+	bindsAsWritten := g.services == nil && g.service == "" && !t.frontEnd.addresses.IsValid()
+	if !bindsAsWritten {
+		return
+	}
+	key := g.askedPrivate()
+	if key == "" {
+		return
+	}
+	port := s.plan.spec.Port
+	for o := range t.view.ListIn(snapshot.KindService, t.frontEnd.options.Namespace) {
+		if isPublicMainService(o) && routesTo(o, port) {
+			message := fmt.Sprintf("the Gateway asks for an internal load balancer with %s, but the public Service %s routes to port %d", key, o.Name, port)
+			t.rejectListener(s, gw.ListenerReasonPortUnavailable, ".port", message, "use another port, or set the chart value gatewayServices")
+			return
+		}
+	}
+}
+
+func isPublicMainService(o *snapshot.Object) bool {
+	spec, ok := o.Spec.(*snapshot.Service)
+	isMain := ok && o.Labels["app.kubernetes.io/component"] == "ambassador-service"
+	return isMain && spec.Type == "LoadBalancer" && internalAnnotation(o.Annotations) == ""
+}
+
+// chartPorts are the container ports that the chart's Service refers to by name.
+var chartPorts = map[string]int{"http": 8080, "https": 8443}
+
+// routesTo reports whether the Service has that target port. A port with another name is assumed to keep its number.
+func routesTo(service *snapshot.Object, port int32) bool {
+	return slices.ContainsFunc(service.Spec.(*snapshot.Service).Ports, func(p snapshot.ServicePort) bool {
+		number, _ := strconv.Atoi(p.TargetPort) // 0 for a name
+		return cmp.Or(number, chartPorts[p.TargetPort], int(p.Port)) == int(port)
+	})
+}
