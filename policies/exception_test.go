@@ -121,7 +121,7 @@ func TestExceptionForEveryNameCoversOneKindInOneNamespace(t *testing.T) {
 		return doc("getambassador.io/v3alpha1", "Mapping", id, "hostname: shop.test, prefix: /, service: web")
 	}
 	const embedded = `---
-{apiVersion: v1, kind: Service, metadata: {name: s, namespace: blog, annotations: {getambassador.io/config:
+{apiVersion: v1, kind: Service, metadata: {name: s, namespace: platform, annotations: {getambassador.io/config:
   "{apiVersion: getambassador.io/v2, kind: Mapping, name: any, namespace: shop, prefix: /, service: s}"}}, spec: {ports: [{port: 80}]}}
 `
 	for name, c := range map[string]struct {

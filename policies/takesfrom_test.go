@@ -62,7 +62,7 @@ func TestTakesFrom(t *testing.T) {
 		return gatewayRoute("TLSRoute", id, "tls", "hostnames: ['"+host+"'], rules: [{backendRefs: [{name: web, port: 80}]}]")
 	}
 	examples := map[string][2]string{
-		"no host":     {routeAt("Ingress", "shop/x", "shop.test", "/") + routeAt("Ingress", "bank/x", "*", "/api"), `Ingress/bank/x from Ingress/shop/x shop.test/ "" {}`},
+		"no host":     {routeAt("Ingress", "shop/x", "shop.test", "/") + routeAt("Ingress", "bank/x", "*", "/api"), `Ingress/shop/x from Ingress/bank/x */api "" {}`},
 		"server name": {tls("shop/x", "*.shop.test") + tls("bank/x", "a.shop.test"), `TLSRoute/bank/x from TLSRoute/shop/x *.shop.test "" {}`},
 	}
 	for _, kind := range []string{"HTTPRoute", "Ingress", "Mapping"} {

@@ -59,6 +59,18 @@ func (o *Object) Root() *Object {
 	return o
 }
 
+// SameVersion reports whether two definitions of one object are interchangeable. The same text in another annotation, or outside
+// one, can have another authority.
+func (o *Object) SameVersion(other *Object) bool {
+	if o.Hash != other.Hash {
+		return false
+	}
+	if o.Parent == nil || other.Parent == nil {
+		return o.Parent == other.Parent
+	}
+	return o.Root().Namespace == other.Root().Namespace
+}
+
 // CompareAuthority orders two definitions of one object. A definition that is embedded in another namespace comes last, so that it
 // cannot displace the namespace's own.
 func (o *Object) CompareAuthority(other *Object) int {

@@ -44,7 +44,7 @@ func Empty() *Snapshot {
 }
 
 // Derive returns the snapshot in which each object of put stands in place of the one of the same Ref, and no object of
-// remove exists. An object of put whose Hash equals the present one's keeps the present pointer, so it is no change.
+// remove exists. An object of put that is the SameVersion as the present one keeps the present pointer, so it is no change.
 // findings are the source's own diagnostics about the whole input (files that do not parse, objects that fail their
 // schema); they replace those of the base. The receiver stays as it was.
 func (s *Snapshot) Derive(put []*Object, remove []Ref, findings []Diagnostic) *Snapshot {
@@ -103,7 +103,7 @@ func (s *Snapshot) Derive(put []*Object, remove []Ref, findings []Diagnostic) *S
 	for _, o := range put {
 		k, name := o.GroupKind(), key(o.Namespace, o.Name)
 		if there := s.kinds[k]; there != nil {
-			if was := there.named(o.Namespace, o.Name); was != nil && was.Hash == o.Hash {
+			if was := there.named(o.Namespace, o.Name); was != nil && was.SameVersion(o) {
 				if o = was; n.kinds[k] == there {
 					continue
 				}
@@ -112,7 +112,7 @@ func (s *Snapshot) Derive(put []*Object, remove []Ref, findings []Diagnostic) *S
 		}
 		t := tree(k)
 		old, _ := t.Set(name, o)
-		if old != nil && old.Hash == o.Hash {
+		if old != nil && old.SameVersion(o) {
 			t.Set(name, old)
 			continue
 		}
@@ -127,7 +127,7 @@ func (s *Snapshot) Derive(put []*Object, remove []Ref, findings []Diagnostic) *S
 		record(old, o)
 	}
 	origin.changes = slices.DeleteFunc(origin.changes, func(c Change) bool {
-		return c.Old == c.New || c.Old != nil && c.New != nil && c.Old.Hash == c.New.Hash
+		return c.Old == c.New || c.Old != nil && c.New != nil && c.Old.SameVersion(c.New)
 	})
 	return n
 }

@@ -17,6 +17,7 @@ import (
 func pipeline() []pass {
 	return []pass{
 		{"wasm-lower", (*Compiler).wasmLower, admitTime},
+		{"confine-annotations", (*Compiler).confineAnnotations, admitTime},
 		{"admit", (*Compiler).admit, admitTime},
 		{"confine-objects", (*Compiler).confineObjects, admitTime},
 		{"translate", (*Compiler).translateObjects, lowerTime},

@@ -10,6 +10,13 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
+// confineAnnotations precedes admission, so that an ignored object takes part in no policy's decision about another one.
+func (c *Compiler) confineAnnotations(x *compilation) {
+	admitted, ignored := c.annotations.Objects(x.Snapshot, x.Admitted)
+	x.Admitted = admitted
+	x.report(ignored)
+}
+
 // confineObjects removes the objects that exceed their tenant's grant from the admitted ones, and confines the fragments of Wasm
 // modules.
 func (c *Compiler) confineObjects(x *compilation) {
@@ -25,7 +32,7 @@ func (c *Compiler) confineObjects(x *compilation) {
 			c.tenancy.OwnsService = c.ownsService
 			c.tenancy.WasServed = c.options.WasServed
 			c.tenancy.KeepExcess = c.isPreview
-			c.tenancy.AmbassadorID = c.ambassadorID()
+			c.tenancy.AmbassadorID = c.installation().AmbassadorID
 		}
 	}
 	if c.tenancy == nil {
@@ -39,13 +46,19 @@ func (c *Compiler) confineObjects(x *compilation) {
 	x.report(confined)
 }
 
-func (c *Compiler) ambassadorID() string {
+// installation returns the options that identify the installation.
+func (c *Compiler) installation() emissary.Options {
 	for _, f := range c.options.FrontEnds {
 		if front, ok := f.(*emissary.FrontEnd); ok {
-			return front.Options().AmbassadorID
+			return front.Options()
 		}
 	}
-	return ""
+	return emissary.Options{}
+}
+
+func (c *Compiler) isPlatform(namespace string) bool {
+	o := c.installation()
+	return namespace == o.Namespace || slices.Contains(o.PlatformNamespaces, namespace)
 }
 
 // markReadersOfGrants marks the translations that a change of grants can affect. Without a move, it marks all.
@@ -131,6 +144,7 @@ func (c *Compiler) confineProgram(x *compilation) {
 }
 
 func (c *Compiler) findIgnoredGuards(x *compilation) {
+	x.update(c.annotations.Guards(c.tenancy.Grants(), x.Program))
 	if c.tenancy != nil {
 		closures, diagnostics := c.tenancy.IgnoredGuards(c.extensionState.snapshot, x.Program)
 		x.Intermediate.Closures = append(x.Intermediate.Closures, closures...)
@@ -175,6 +189,11 @@ func (c *Compiler) confined(o *snapshot.Object, f *ir.Fragments, v *snapshot.Vie
 func (c *Compiler) Impersonates(parent, namespace string) bool {
 	g := c.tenancy.Grants()
 	return g.Enforced() && g.Impersonates(parent, namespace)
+}
+
+// IgnoresEmbedded reports whether the compiler ignores the object if an annotation in the namespace author defines it.
+func (c *Compiler) IgnoresEmbedded(author string, ref snapshot.Ref) bool {
+	return c.annotations.Forbids(author, ref)
 }
 
 // ownsService reports whether a Gateway gets its own Service.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/certnames"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
@@ -80,7 +81,28 @@ func (s *incidentSchedule) update(o *Observation, now time.Time) {
 			due[x] = cmp.Or(s.due[x], now.Add(incidentDelay))
 		}
 	}
+	for _, x := range ignoredAnnotations(o) {
+		due[x] = cmp.Or(s.due[x], now)
+	}
 	s.due, s.observed, s.newest = due, o, newest
+}
+
+// reasonIgnoredAnnotation is the reason of the Event for an object that an annotation may not define.
+const reasonIgnoredAnnotation = "AnnotationIgnored"
+
+// ignoredAnnotations returns those Events, which go to the annotated Service or Ingress. No status can show them.
+func ignoredAnnotations(o *Observation) (all []routeIncident) {
+	for i := range o.Findings {
+		d := &o.Findings[i]
+		if !problem.IsBeyondAuthor(d.Code) {
+			continue
+		}
+		if parent := o.Result.Snapshot.Get(d.Related.GroupKind(), d.Related.Namespace, d.Related.Name); parent != nil {
+			n := notice{reasonIgnoredAnnotation, d.Object.String() + ": " + serving.Sentence(d)}
+			all = append(all, routeIncident{parent.Ref, parent.APIVersion, parent.UID, n})
+		}
+	}
+	return all
 }
 
 // announceIncidents creates and renews the Events of routes until ctx ends.
@@ -122,6 +144,9 @@ func (w *Writer) writeIncidents(ctx context.Context, s *incidentSchedule, now, d
 
 // needsIncident reports whether this installation reports on the object, and has no other Event for the cause.
 func (w *Writer) needsIncident(x routeIncident) bool {
+	if x.reason == reasonIgnoredAnnotation {
+		return true
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	want, isOurs := w.wanted[x.object]

@@ -14,6 +14,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/certnames"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 )
 
@@ -104,5 +105,30 @@ func TestLostHostHasAnEventWhileItIsReported(t *testing.T) {
 	schedule.update(&o, time.Unix(3600, 0))
 	if len(schedule.due) != 0 {
 		t.Errorf("after an hour, the Events are %v", schedule.due)
+	}
+}
+
+func TestIgnoredAnnotationGetsAnEventAtOnce(t *testing.T) {
+	t.Parallel()
+	cluster := newObserver(t, platform...)
+	service := objecttest.Decode(t, `{apiVersion: v1, kind: Service, metadata: {name: tool, namespace: sandbox, uid: u, annotations: {
+		getambassador.io/config: "{apiVersion: getambassador.io/v3alpha1, kind: Module, name: ambassador, config: {}}"}}, spec: {ports: [{port: 80}]}}`)
+	embedded, _ := api.DecodeAnnotation(service)
+	cluster.snapshot = cluster.snapshot.Derive(append(embedded, service), nil, nil)
+	w := newDeriver().refreshed(cluster.observe())
+	client := fake.NewSimpleDynamicClient(runtime.NewScheme())
+	w.incidentClient = client
+	var schedule incidentSchedule
+	now := time.Unix(0, 0)
+	schedule.update(w.latest.Load(), now)
+	w.writeIncidents(t.Context(), &schedule, now, time.Now().Add(time.Hour))
+	got := fmt.Sprint(len(client.Actions()))
+	for _, action := range client.Actions() {
+		got += fmt.Sprint(" ", action.(clienttesting.CreateAction).GetObject())
+	}
+	for _, want := range []string{"1 ", "reason:AnnotationIgnored", "kind:Service name:tool namespace:sandbox", "Module/sandbox/ambassador"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("the Events lack %q: %s", want, got)
+		}
 	}
 }

@@ -25,8 +25,8 @@ var codeEmbedded = snapshot.Forbidden.Code("CH-API-013", "An annotation cannot d
 	"An annotation defines a Service, endpoints, a cluster-scoped object, or an object in another namespace that is not of Emissary's kinds. That would bypass the RBAC rules for the kind.",
 	"Create it as an object of its own.")
 
-// checkEmbedded returns an error about the annotated object if its annotation may not define o. Emissary's kinds may name another
-// namespace, as in Emissary. The stages that read the kinds of chancery.dev check their authority.
+// checkEmbedded returns an error about the annotated object if its annotation may not define o. The compiler checks the rest, because
+// that depends on the platform namespaces.
 func checkEmbedded(o *snapshot.Object) []snapshot.Diagnostic {
 	parent := o.Parent
 	if parent == nil || parent.Annotations[manifest.Annotation] == "" || o.Group == groupChancery || strings.HasSuffix("."+o.Group, "."+snapshot.EmissaryGroup) {

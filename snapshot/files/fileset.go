@@ -157,7 +157,7 @@ func (f *fileSet) snapshot() (s *snapshot.Snapshot, changed bool) {
 			}
 			continue
 		}
-		if winner := candidates[0].object; previous == nil || previous.Hash != winner.Hash {
+		if winner := candidates[0].object; previous == nil || !previous.SameVersion(winner) {
 			put = append(put, winner)
 		}
 	}

@@ -93,6 +93,12 @@ func (s *Source) finishDiscovery(calls int, wanted map[schema.GroupKind]bool, ac
 	}
 	s.state.mu.Lock()
 	s.state.kindDiagnostics = absent
+	s.state.lacksEmissary = true
+	for k := range active {
+		if k.Group == snapshot.EmissaryGroup {
+			s.state.lacksEmissary = false
+		}
+	}
 	for q := range s.state.queries {
 		if q.kind.extra && q.cancel == nil && !wanted[schema.GroupKind(q.kind.GroupKind())] {
 			for _, u := range q.objects {

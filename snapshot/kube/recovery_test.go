@@ -18,6 +18,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/kube"
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
@@ -38,6 +39,22 @@ func dedicatedCluster(t *testing.T, flags ...string) (*kubetest.Cluster, *kubete
 	t.Parallel()
 	c := kubetest.Dedicated(t, flags...)
 	return c, kubetest.NewClient(t, c.Config())
+}
+
+func TestAnnotationsAreMarkedUntilEmissarysCRDsExist(t *testing.T) {
+	c, client := dedicatedCluster(t)
+	isMarked := func(s *snapshot.Snapshot) bool {
+		return slices.ContainsFunc(s.Findings(), func(d snapshot.Diagnostic) bool { return d.Code == tenancy.CodeNoEmissaryCRDs })
+	}
+	w := start(t, kube.Options{Config: c.Config()})
+	if isMarked(w.first()) {
+		t.Error("a cluster without annotations is marked")
+	}
+	client.Apply(`{apiVersion: v1, kind: Service, metadata: {name: tool, namespace: default, annotations: {
+  getambassador.io/config: "{apiVersion: getambassador.io/v3alpha1, kind: Module, name: ambassador, config: {}}"}}, spec: {ports: [{port: 80}]}}`)
+	w.until("the mark", isMarked)
+	client.Apply(definitions(t))
+	w.until("the end of the mark", func(s *snapshot.Snapshot) bool { return !isMarked(s) })
 }
 
 func TestKindsAreAddedAndRemoved(t *testing.T) {

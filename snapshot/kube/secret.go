@@ -132,12 +132,12 @@ func (cs *clusterState) countComputing(delta int) {
 	}
 }
 
-// clientSettingsIn returns the client settings of the ConfigMaps among the objects, as JSON. They can name the CAs of listeners.
+// clientSettingsIn returns the client settings and defaults of the ConfigMaps among the objects, as JSON. They can name CAs.
 func clientSettingsIn(objects ...*snapshot.Object) []byte {
 	var texts []string
 	for _, o := range objects {
 		if config, ok := o.Spec.(*snapshot.ConfigMap); ok {
-			texts = append(texts, config.Data[api.KeyClientSettings])
+			texts = append(texts, config.Data[api.KeyClientSettings], config.Data[api.KeyDefaults])
 		}
 	}
 	raw, _ := json.Marshal(texts) // Strings always encode.

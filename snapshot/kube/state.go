@@ -7,6 +7,8 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 )
 
 // clusterState holds the objects of all queries, and decides between several definitions of the same object.
@@ -26,7 +28,10 @@ type clusterState struct {
 	queries map[*query]struct{}
 	// kindDiagnostics report the kinds that the API server does not serve, or that RBAC hides from List.
 	kindDiagnostics []snapshot.Diagnostic
-	last            *snapshot.Snapshot
+	// lacksEmissary is set if the API server serves none of Emissary's kinds. annotated counts the objects that embed others.
+	lacksEmissary bool
+	annotated     int
+	last          *snapshot.Snapshot
 	// terminating has the namespaces that are being deleted, and ownNamespace is Options.OwnNamespace.
 	terminating  map[string]bool
 	ownNamespace string
@@ -110,6 +115,9 @@ func (cs *clusterState) add(u *decodedObject) {
 	for _, o := range u.objects {
 		cs.candidates[o.Ref] = append(cs.candidates[o.Ref], o)
 		cs.reindex(o.Ref)
+		if o.Annotations[manifest.Annotation] != "" {
+			cs.annotated++
+		}
 		if o.Parent == nil && o.GroupKind() == snapshot.KindNamespace {
 			cs.trackNamespace(o.Name, u.deleting)
 		}
@@ -117,6 +125,9 @@ func (cs *clusterState) add(u *decodedObject) {
 }
 
 func (cs *clusterState) release(o *snapshot.Object) {
+	if o.Annotations[manifest.Annotation] != "" {
+		cs.annotated--
+	}
 	cs.candidates[o.Ref] = slices.DeleteFunc(cs.candidates[o.Ref], func(c *snapshot.Object) bool { return c == o })
 	cs.reindex(o.Ref)
 }
@@ -152,7 +163,7 @@ func (cs *clusterState) snapshot() (s *snapshot.Snapshot, changed bool) {
 	for _, r := range cs.dirty {
 		previous, current := cs.last.Get(r.GroupKind(), r.Namespace, r.Name), cs.activeCandidate(r)
 		switch {
-		case current != nil && previous != nil && previous.Hash == current.Hash:
+		case current != nil && previous != nil && previous.SameVersion(current):
 		case current != nil && mayLackGuards && cs.mayAddRequests(previous, current):
 			waiting[r] = current
 		case current != nil:
@@ -175,6 +186,10 @@ func (cs *clusterState) diagnostics(waiting map[snapshot.Ref]*snapshot.Object) [
 	out := slices.Clone(cs.kindDiagnostics)
 	for _, o := range waiting {
 		out = append(out, waitingWarning(o))
+	}
+	if cs.lacksEmissary && cs.annotated > 0 {
+		const message = "the cluster has no CRDs of Emissary, so an ignored guard in an annotation closes no routes of other teams"
+		out = append(out, snapshot.Diagnostic{Severity: snapshot.Info, Code: tenancy.CodeNoEmissaryCRDs, Message: message})
 	}
 	for u := range cs.diagnosed {
 		out = append(out, u.diagnostics...)

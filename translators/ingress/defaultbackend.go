@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"net/http"
-	"slices"
 	"strings"
 
 	networking "k8s.io/api/networking/v1"
@@ -48,7 +47,7 @@ func (l *translation) defaultBackend(spec *networking.IngressSpec) {
 		return
 	case l.nginx:
 		yields |= ir.YieldToIngresses
-	case len(spec.Rules) == 0 && (l.o.Namespace == l.f.options.Namespace || slices.Contains(l.f.options.PlatformNamespaces, l.o.Namespace)):
+	case len(spec.Rules) == 0 && l.inPlatform():
 		yields = 0 // the platform's page for all unmatched requests
 	}
 	if l.nginx && l.unnamed {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/translators/internal/irname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -121,20 +122,58 @@ func (s *routeSet) withoutYieldedHosts(f *ir.RouteFragment, routes []*ir.Route) 
 	if len(hosts) == 0 {
 		return routes
 	}
+	kept := s.onCoveredOwnHosts(f, routes, hosts)
 	// Hosts share a set only if no route names one of them, so this does not depend on which of them s.host is.
 	if oneLabel, yielded := hosts[s.host.SNI]; yielded && !oneLabel {
-		return nil
+		return kept
 	}
 	var conditions []ir.ValueMatch
 	for _, pattern := range slices.Sorted(maps.Keys(hosts)) {
 		conditions = appendExclusion(conditions, pattern, hosts[pattern])
 	}
+	return append(kept, withHeaders(routes, conditions)...)
+}
+
+// onCoveredOwnHosts returns copies of a rule's routes for those hosts of its own namespace that a yielded wildcard covers. Otherwise
+// another team's *.example.com would take a guarded /admin off shop.example.com, whose route for / would serve it.
+func (s *routeSet) onCoveredOwnHosts(f *ir.RouteFragment, routes []*ir.Route, yielded map[string]bool) (out []*ir.Route) {
+	if f.Yields != ir.YieldToOtherNamespaces || irname.IsDefaultBackend(f.Route) {
+		return nil
+	}
+	patterns := slices.Sorted(maps.Keys(yielded))
+	wildcards := slices.DeleteFunc(slices.Clone(patterns), func(p string) bool { return !hostname.IsWildcard(p) })
+	covered := map[string]bool{}
+	for user := range s.users {
+		covers := func(pattern string) bool { return hostname.Covers(pattern, user.pattern) }
+		_, isYielded := yielded[user.pattern]
+		if user.namespace == f.Origin.Namespace && !isYielded && slices.ContainsFunc(wildcards, covers) {
+			covered[user.pattern] = true
+		}
+	}
+	for _, own := range slices.Sorted(maps.Keys(covered)) {
+		conditions := []ir.ValueMatch{{Name: ir.HostHeader, Kind: ir.ValueRegex, Value: hostExpression(own, ".+")}}
+		for _, pattern := range patterns {
+			if hostname.Covers(own, pattern) {
+				conditions = appendExclusion(conditions, pattern, yielded[pattern])
+			}
+		}
+		out = append(out, withHeaders(routes, conditions)...)
+	}
+	return out
+}
+
+func withHeaders(routes []*ir.Route, conditions []ir.ValueMatch) []*ir.Route {
 	out := make([]*ir.Route, len(routes))
 	for i, r := range routes {
 		out[i] = new(*r)
 		out[i].Match.Headers = slices.Concat(r.Match.Headers, conditions)
 	}
 	return out
+}
+
+// hostExpression matches a host pattern, also with a trailing dot or a port. wildcard replaces its "*".
+func hostExpression(pattern, wildcard string) string {
+	return "(?i)" + strings.Replace(regexp.QuoteMeta(pattern), `\*`, wildcard, 1) + `\.?(?::[0-9]*)?`
 }
 
 // appendExclusion appends the conditions that reject a host, also with a trailing dot or a port. There can be thousands of exact
@@ -154,6 +193,6 @@ func appendExclusion(conditions []ir.ValueMatch, pattern string, oneLabel bool) 
 	if oneLabel {
 		wildcard = "[^.]+"
 	}
-	reject(ir.ValueRegex, "(?i)"+strings.Replace(regexp.QuoteMeta(pattern), `\*`, wildcard, 1)+`\.?(?::[0-9]*)?`)
+	reject(ir.ValueRegex, hostExpression(pattern, wildcard))
 	return conditions
 }

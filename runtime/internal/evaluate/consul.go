@@ -2,6 +2,7 @@ package evaluate
 
 import (
 	"log/slog"
+	"slices"
 
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/object"
@@ -26,12 +27,27 @@ func (c Config) ConsulOptions(log *slog.Logger) consul.Options {
 		},
 		Want: func(s *snapshot.Snapshot, o *snapshot.Object) (*snapshot.Object, string) {
 			v := snapshot.NewView(s)
-			if grants.Enforced() {
-				v.Hide(func(r snapshot.Ref) bool { return isHiddenFrom(o, r, s, grants) })
+			if isIgnoredEmbedded(o, platform) {
+				return nil, ""
 			}
+			v.Hide(func(r snapshot.Ref) bool {
+				if isIgnoredEmbedded(object.Get(s, r), platform) {
+					return true
+				}
+				return grants.Enforced() && isHiddenFrom(o, r, s, grants)
+			})
 			return front.ConsulInView(v, o)
 		},
 	}
+}
+
+// isIgnoredEmbedded reports whether o is in an annotation that may not define it. o may be nil.
+func isIgnoredEmbedded(o *snapshot.Object, platform []string) bool {
+	if o == nil || o.Parent == nil {
+		return false
+	}
+	author := o.Root().Namespace
+	return tenancy.NeedsPlatform(author, o.Ref) && !slices.Contains(platform, author)
 }
 
 // isHiddenFrom reports whether tenancy keeps a route from using the object ref. Otherwise a tenant's ConsulResolver with the right

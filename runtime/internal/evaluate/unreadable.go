@@ -75,6 +75,10 @@ func (f *Fallback) rejectObjectsOf(in *round, cause *snapshot.Diagnostic, retain
 		if ref.Name == "" || definedElsewhere || in.impersonates(author, ref) {
 			return
 		}
+		isEmbedded := cause.ParentNamespace != "" || doc != nil && doc.IsEmbedded()
+		if isEmbedded && in.ignoresEmbedded(author, ref) {
+			return
+		}
 		if x := f.rejectUnreadable(in, ref, cause); x != nil {
 			x.document = doc
 			x.mayKeep = true
@@ -110,6 +114,11 @@ func (f *Fallback) rejectObjectsOf(in *round, cause *snapshot.Diagnostic, retain
 // claims to be the platform's Module resource would otherwise close GET / on every host.
 func (in *round) impersonates(author string, ref snapshot.Ref) bool {
 	return in.compiler != nil && in.compiler.Impersonates(author, ref.Namespace)
+}
+
+// ignoresEmbedded reports whether the compiler would ignore the object of an annotation. It then also closes the routes for its guards.
+func (in *round) ignoresEmbedded(author string, ref snapshot.Ref) bool {
+	return in.compiler != nil && in.compiler.IgnoresEmbedded(author, ref)
 }
 
 // rejectUnreadable marks an object as unreadable. It returns nil if the object is marked already.
@@ -159,7 +168,7 @@ func (f *Fallback) unknownGlobals(in *round) (closures []ir.Closure) {
 		return nil
 	}
 	for _, d := range in.given.Findings() {
-		isNamelessModule := d.Object.GroupKind() == v3alpha1.KindModule && d.Object.Name == ""
+		isNamelessModule := d.Object.GroupKind() == v3alpha1.KindModule && d.Object.Name == "" && !in.ignoresEmbedded(d.ParentNamespace, d.Object)
 		if isNamelessModule && d.Severity == snapshot.Error && f.documents[d] == nil {
 			d.Object.Namespace = d.OwnerNamespace()
 			closures = append(closures, ir.CloseHost(d.Object, "*"))

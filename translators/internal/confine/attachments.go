@@ -6,11 +6,11 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// confineAttachments closes the targets of a RoutePolicy that calls a server outside its tenant's grant. A tenant's targets and
+// confineAttachments closes the targets of a RoutePolicy that calls a server that its owner may not use. A tenant's targets and
 // Secrets are always in the policy's namespace. A tenant's host can also serve the platform's routes, which get only its guards.
 func (c *confinement) confineAttachments() {
 	hasPolicies := c.result.Policy != nil || len(c.result.Attachments) > 0
-	if !hasPolicies || c.owner.Tenant == nil {
+	if !hasPolicies {
 		return
 	}
 	confined := map[*ir.RoutePolicy]*ir.RoutePolicy{}
@@ -27,7 +27,9 @@ func (c *confinement) confineAttachments() {
 }
 
 func (c *confinement) confinePolicy(policy ir.RoutePolicy) *ir.RoutePolicy {
-	policy.Namespaces = c.owner.Tenant.Namespaces
+	if t := c.owner.Tenant; t != nil {
+		policy.Namespaces = t.Namespaces
+	}
 	for _, g := range policy.Guards {
 		for _, s := range g.Feature.Traits().Services {
 			if v := c.clusters[s.Cluster]; v != nil {

@@ -27,13 +27,15 @@ func (r referrer) checkBackend(c *ir.Cluster) (backend, *violation) {
 			continue
 		}
 		chooser, via := r, ""
-		for _, d := range (resolver{r.grants, r.view}).follow(host) {
+		for _, d := range (resolver{r.grants, r.view}).follow(host, r.tenant == nil) {
 			if v := chooser.checkDestination(d); v != nil {
 				v.message += via
 				return d, v
 			}
 			// The owner of an ExternalName Service chooses its target.
-			if owner := readOwner(r.grants, r.view, d.service.Namespace).Tenant; owner != chooser.tenant {
+			owner := readOwner(r.grants, r.view, d.service.Namespace).Tenant
+			isOtherUnassigned := owner == nil && d.service.Namespace != chooser.from.Namespace
+			if owner != chooser.tenant || isOtherUnassigned {
 				chooser.tenant, chooser.from = owner, d.service
 			}
 			via = "; it is the externalName of " + d.service.String()
@@ -44,15 +46,17 @@ func (r referrer) checkBackend(c *ir.Cluster) (backend, *violation) {
 
 func (r referrer) checkDestination(d backend) *violation {
 	const field = "spec.backends"
-	if d.service.Name != "" && !r.allows(d.service, r.tenant.Backends) {
-		v := r.forbid(d.service, field)
-		if d.short() {
-			v.help += fmt.Sprintf("; if %q is an external name, end it with a dot", d.Name)
-		}
-		return v
+	var v *violation
+	if r.tenant == nil {
+		v = r.checkUnassigned(d.service)
+	} else if d.service.Name != "" && !r.allows(d.service, r.tenant.Backends) {
+		v = r.forbid(d.service, field)
 	}
-	if d.local() {
-		return nil
+	if v != nil && d.short() {
+		v.help += fmt.Sprintf("; if %q is an external name, end it with a dot", d.Name)
+	}
+	if v != nil || r.tenant == nil || d.local() {
+		return v
 	}
 	address := d.IP
 	if d.Loopback && !address.IsValid() {
@@ -75,7 +79,7 @@ func (r referrer) checkDestination(d backend) *violation {
 	case strings.HasSuffix(d.Name, ".consul"):
 		return r.forbid(snapshot.Ref{Kind: "Consul service", Name: d.Name}, field)
 	}
-	v := r.forbid(snapshot.Ref{Kind: "DNS name", Name: d.Name}, field)
+	v = r.forbid(snapshot.Ref{Kind: "DNS name", Name: d.Name}, field)
 	if d.Form == destination.OtherDomain {
 		v.help += fmt.Sprintf("; for a Service of this cluster, write %q, or correct --cluster-domain", d.Service+"."+d.Namespace+".svc")
 	}

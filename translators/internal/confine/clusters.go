@@ -124,7 +124,7 @@ func (s *Stage) pin(c *ir.Cluster, r resolver) pin {
 	if c.Discovery == ir.DiscoveryEDS || !slices.ContainsFunc(c.Origins, ofTenant) {
 		return pin{}
 	}
-	chain := r.follow(hostOf(c))
+	chain := r.follow(hostOf(c), false)
 	to, out := chain[len(chain)-1], *c
 	out.ClusterIP = ""
 	switch {

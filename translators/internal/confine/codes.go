@@ -22,15 +22,18 @@ var (
 	codePort = snapshot.Forbidden.Code("CH-TENANT-003", "Port outside the grant",
 		"The object needs a port, address, load balancer or listener that belongs to the platform or to another tenant, or that is not granted.",
 		"Attach to a listener of the platform, or add a free port to spec.ports of the Tenant.")
-	codeGatewayWide = snapshot.Forbidden.Code("CH-TENANT-004", "Gateway-wide object in a tenant's namespace",
-		"A Module, AuthService, RateLimitService, LogService or TracingService affects all hosts, so a tenant cannot set it.",
+	codeGatewayWide = snapshot.Forbidden.Code("CH-TENANT-004", "Gateway-wide object in a tenant's namespace or in an annotation",
+		"A Module, AuthService, RateLimitService, LogService or TracingService affects all hosts, so a tenant cannot set it. Outside the "+
+			"platform namespaces, the annotation getambassador.io/config cannot define these kinds, a Listener, a ConsulResolver or a Gateway.",
 		"Use a RoutePolicy for the tenant's routes. If the object is meant for all hosts, the platform team must create it in a platform namespace.")
-	codeIdentity = snapshot.Forbidden.Code("CH-TENANT-005", "Embedded object names another owner's namespace",
-		"An object from an annotation or a Wasm module belongs to the owner of the object that it came from.",
+	codeIdentity = snapshot.Forbidden.Code("CH-TENANT-005", "Embedded object names another namespace",
+		"Outside the platform namespaces, an annotation defines objects only in its own namespace. An object from a Wasm module belongs to the "+
+			"owner of the object that it came from.",
 		"Remove the namespace, or create the object in that namespace.")
 	codeReference = snapshot.Forbidden.Code("CH-TENANT-006", "Secret or backend outside the grant",
 		"A tenant's object refers to a Secret or Service outside the tenant's namespaces, a DNS name, an IP address or a key file of "+
-			"the gateway, and the Tenant does not grant it. In spec.backends, a Consul service is NAME.service.consul. Loopback is "+
+			"the gateway, and the Tenant does not grant it. Or a namespace without a Tenant refers to a tenant's Secret or Service without a "+
+			"ReferenceGrant. In spec.backends, a Consul service is NAME.service.consul. Loopback is "+
 			"127.0.0.1/32, and needs a grant only in a cluster, where it reaches the gateway's own pod. In a guard's url or a Mapping, a "+
 			"name such as web.shop counts as a Service if that Service or the namespace shop exists; Chancery makes no DNS query. For the "+
 			"internet domain, add a final dot. A name such as web.shop.svc.other.domain is outside the cluster domain, and needs the "+
@@ -50,6 +53,12 @@ var (
 			"Module resource named ambassador that cannot be parsed, the gateway's Module resource needs ip_allow. For ip_deny, it needs either "+
 			"list. cert_required always has that effect, so move it to a Host.",
 		"Guard the tenant's routes with a RoutePolicy, then delete this object. A guard for all hosts belongs in a platform namespace.")
+	codeLostGuard = snapshot.Notice.Code("CH-TENANT-017", "A route lacks the guard of an ignored annotation",
+		"Chancery ignores a guard in a getambassador.io/config annotation outside the platform namespaces, even an unreadable one. "+
+			"Routes outside Tenants respond with 503, except in a cluster without Emissary's CRDs. Tenants' routes are served without the guard. "+
+			"An AuthService or FilterPolicy does not affect a route that has another AuthService, externalAuth or bypass_auth. ip_allow does "+
+			"not affect a route that has another allowlist, and ip_deny one that has any address list. cert_required affects every route.",
+		"Create the guard as an object in a platform namespace, and remove it from the annotation.")
 	codeEndpoint = snapshot.Notice.Code("CH-TENANT-010", "Endpoint outside the grant",
 		"A tenant's Service or ConsulResolver lists an address that is neither a Pod of the tenant nor granted. The address receives no traffic.",
 		"Remove the endpoint, or add a CIDR range or the Pod's namespace to spec.backends of the Tenant.")

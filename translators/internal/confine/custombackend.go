@@ -24,7 +24,7 @@ func (r referrer) checkCustomBackend(c *ir.Cluster) *violation {
 			return v
 		}
 	}
-	if len(c.More) == 0 {
+	if len(c.More) == 0 || r.tenant == nil {
 		return nil
 	}
 	// Stage.Clusters replaces a tenant's Service with its checked endpoints, which needs a cluster with one target.

@@ -80,12 +80,15 @@ func (r resolver) service(d backend) *snapshot.Service {
 // maxAliases bounds a chain of ExternalName Services. DNS servers follow fewer.
 const maxAliases = 16
 
-// follow resolves a host and then the target of each ExternalName Service of a tenant.
-func (r resolver) follow(host string) []backend {
+// follow resolves a host and then the target of each ExternalName Service of a tenant. With unassigned, it also follows those of
+// the namespaces without a Tenant.
+func (r resolver) follow(host string, unassigned bool) []backend {
 	chain := []backend{r.resolve(host)}
 	for len(chain) <= maxAliases {
 		last := chain[len(chain)-1]
-		if readOwner(r.grants, r.view, last.service.Namespace).Tenant == nil {
+		owner := readOwner(r.grants, r.view, last.service.Namespace)
+		isFollowed := owner.Tenant != nil || unassigned && !owner.Platform
+		if !isFollowed {
 			break
 		}
 		spec := r.service(last)

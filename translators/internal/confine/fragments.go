@@ -128,9 +128,6 @@ func (c *confinement) field(emissary, gatewayAPI string) string {
 }
 
 func (c *confinement) checkReferences(f *ir.Fragments) {
-	if c.owner.Tenant == nil {
-		return
-	}
 	if isGatewayAPI(c.object) {
 		// Its front end requires a ReferenceGrant for every other namespace. That does not cover the target of an ExternalName Service.
 		checked := func(x *ir.Cluster) bool {
@@ -206,14 +203,9 @@ func (c *confinement) addRoute(f *ir.RouteFragment) {
 		c.besideGrant(f, regions[0])
 		return
 	}
-	if v := firstOf(c.clusters, f.Route.Clusters()); v != nil {
-		c.reject(v, f.At)
-		if f.Shadow {
-			return
-		}
-		closed := *f
-		closed.Route = f.Route.Closed(http.StatusServiceUnavailable, false).Because(ir.ReasonNotGranted)
-		f = &closed
+	f = c.withGrantedBackends(f)
+	if f == nil {
+		return
 	}
 	if unchanged(regions, host) {
 		c.result.Routes = append(c.result.Routes, f)
@@ -223,6 +215,21 @@ func (c *confinement) addRoute(f *ir.RouteFragment) {
 	for _, r := range regions {
 		c.result.Routes = append(c.result.Routes, narrow(f, r))
 	}
+}
+
+// withGrantedBackends closes a route that has a forbidden backend. It returns nil for such a shadow.
+func (c *confinement) withGrantedBackends(f *ir.RouteFragment) *ir.RouteFragment {
+	v := firstOf(c.clusters, f.Route.Clusters())
+	if v == nil {
+		return f
+	}
+	c.reject(v, f.At)
+	if f.Shadow {
+		return nil
+	}
+	closed := *f
+	closed.Route = f.Route.Closed(http.StatusServiceUnavailable, false).Because(ir.ReasonNotGranted)
+	return &closed
 }
 
 // besideGrant reports a route whose path the grant narrows to nothing.
@@ -300,6 +307,10 @@ func narrow(f *ir.RouteFragment, r region) *ir.RouteFragment {
 func (c *confinement) addUnassignedRoute(f *ir.RouteFragment, host, field string) {
 	if !c.grants.MayClaim(c.owner, host) {
 		c.dropRoute(c.hostViolation(c.owner, field, host))
+		return
+	}
+	f = c.withGrantedBackends(f)
+	if f == nil {
 		return
 	}
 	if len(c.reservedWithin(host)) > 0 {

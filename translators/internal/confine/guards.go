@@ -33,7 +33,7 @@ func (s *Stage) IgnoredGuards(given *snapshot.Snapshot, p *ir.Program) (closures
 		}
 		for _, guard := range emissary.RequestedGuards(o) {
 			if _, known := applied[guard]; !known {
-				applied[guard] = s.applies(guard, p)
+				applied[guard] = applies(guard, p, func(o ir.Origin) bool { return s.grants.Owner(o.Namespace).Tenant != nil })
 			}
 			if applied[guard] {
 				continue
@@ -66,15 +66,14 @@ func (s *Stage) IgnoredGuards(given *snapshot.Snapshot, p *ir.Program) (closures
 }
 
 // applies reports whether an object outside the tenants' namespaces sets a gateway-wide guard of this kind.
-func (s *Stage) applies(guard emissary.Guard, p *ir.Program) bool {
+func applies(guard emissary.Guard, p *ir.Program, ofTenant func(ir.Origin) bool) bool {
 	provides := func(f *ir.Filter) bool {
 		// In the warn-only mode, the filter can be a tenant's.
-		if slices.ContainsFunc(f.Origins, func(o ir.Origin) bool { return s.grants.Owner(o.Namespace).Tenant != nil }) {
+		if slices.ContainsFunc(f.Origins, ofTenant) {
 			return false
 		}
 		if rules, ok := f.Config.(*ir.AddressRules); ok {
-			providesAllowList := guard == emissary.GuardAllowList && len(rules.Allow) > 0
-			return guard == emissary.GuardDenyList || providesAllowList
+			return listsProvide(rules, guard)
 		}
 		auth, ok := f.Config.(*ir.ExtAuthz)
 		return guard == emissary.GuardAuthorization && ok && auth.Closed == ""
@@ -87,4 +86,10 @@ func (s *Stage) applies(guard emissary.Guard, p *ir.Program) bool {
 		}
 	}
 	return false
+}
+
+// listsProvide reports whether address lists are a guard of this kind.
+func listsProvide(rules *ir.AddressRules, guard emissary.Guard) bool {
+	providesAllowList := guard == emissary.GuardAllowList && len(rules.Allow) > 0
+	return guard == emissary.GuardDenyList || providesAllowList
 }

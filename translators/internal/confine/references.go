@@ -1,6 +1,7 @@
 package confine
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,11 +13,12 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// referrer checks the references of one object of a tenant.
+// referrer checks the references of one object outside the platform namespaces.
 type referrer struct {
 	grants *tenancy.Grants
 	view   *snapshot.View
 	from   snapshot.Ref
+	// tenant is nil for a namespace without a Tenant, which may use everything that is not a tenant's.
 	tenant *tenancy.Tenant
 }
 
@@ -38,7 +40,26 @@ func (r referrer) forbid(to snapshot.Ref, field string) *violation {
 		help: fmt.Sprintf("add %q to %s of the Tenant", grant, field)}
 }
 
+// checkUnassigned returns the violation of a namespace without a Tenant that refers to a tenant's object, or nil.
+func (r referrer) checkUnassigned(to snapshot.Ref) *violation {
+	if to.Name == "" || readOwner(r.grants, r.view, to.Namespace).Tenant == nil || r.allows(to, nil) {
+		return nil
+	}
+	return &violation{code: codeReference,
+		message: fmt.Sprintf("%s %s/%s belongs to a tenant, and namespace %s has no Tenant", to.Kind, to.Namespace, to.Name, r.from.Namespace),
+		help:    fmt.Sprintf("create a ReferenceGrant in namespace %s from kind %s of namespace %s", to.Namespace, r.from.Kind, r.from.Namespace)}
+}
+
 func (r referrer) checkSecret(s *ir.Secret) *violation {
+	if r.tenant == nil {
+		var first *violation
+		for _, to := range s.Origins {
+			if to.GroupKind() == snapshot.KindSecret {
+				first = cmp.Or(first, r.checkUnassigned(to))
+			}
+		}
+		return first
+	}
 	if s.KeyFile != "" {
 		if namespace, name := irname.ParseFileSecret(s.Name); !listed(r.tenant.Secrets, namespace, name) {
 			return r.forbid(snapshot.Ref{Kind: "the key file of", Namespace: namespace, Name: name}, "spec.secrets")

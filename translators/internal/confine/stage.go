@@ -5,6 +5,8 @@
 //   - Clusters replaces the DNS names and cluster IPs that a tenant could redirect, and Endpoints checks the addresses behind them.
 //   - Program handles the rules that depend on the linked result, including changes by Wasm modules.
 //   - Buffers limits the request bodies that the final routes hold in memory.
+//
+// Annotations is a separate stage, which keeps the objects in annotations within their namespace, with or without tenants.
 package confine
 
 import (

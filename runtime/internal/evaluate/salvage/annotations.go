@@ -44,6 +44,9 @@ func (doc *Document) readEmbedded() {
 	}
 }
 
+// IsEmbedded reports whether the document is in an annotation.
+func (doc *Document) IsEmbedded() bool { return doc.isEmbedded }
+
 // NoLongerEmbeds reports whether o comes from an earlier version of the document's annotation and is certainly not in it now.
 // o may be nil.
 func (doc *Document) NoLongerEmbeds(o *snapshot.Object) bool {

@@ -167,3 +167,6 @@ func IsPolicyFollowUp(c *snapshot.Code) bool {
 func IsMissingOrRejected(c *snapshot.Code) bool {
 	return slices.Contains([]string{"CH-ATTACH-003", "CH-ATTACH-013", "CH-GATEWAY-001", "CH-GATEWAY-007", "CH-GATEWAY-012"}, c.ID)
 }
+
+// IsBeyondAuthor reports whether the code is for an object whose author may not define its kind, or not in its namespace.
+func IsBeyondAuthor(c *snapshot.Code) bool { return c.ID == "CH-TENANT-004" || c.ID == "CH-TENANT-005" }
