@@ -56,6 +56,10 @@ func nginxLine(scheme, target string) string {
 }
 
 // jsonLine is nginxLine for Chancery's JSON format.
+func textLine(target string) string {
+	return `ACCESS [2026-01-02T15:04:05.000Z] "GET ` + target + ` HTTP/1.1" 200 - 0 2 1 1 "192.0.2.7" "curl" "id" "shop.test" "10.0.0.9:80"` + "\n"
+}
+
 func jsonLine(host, cluster string) string {
 	return fmt.Sprintf(`{"method":"GET","path":"/cart/7","authority":%q,"response_code":200,"response_flags":"-","upstream_host":"10.0.0.9:80",`+
 		`"upstream_cluster":%q,"downstream_local_address":"10.0.0.1:8080","x_forwarded_for":"198.51.100.9"}`+"\n", host, cluster)
@@ -83,6 +87,7 @@ func TestReplayReports(t *testing.T) {
 	shared := ingress("a", "/") + " && " + ingress("b", "/")
 	const otherClass = "sed -i s/chancery/chancrey/ m/gateway.yaml"
 	onHost := func(name string) string { return strings.Replace(cart, "shop.test", name+".test", 1) }
+	const addsQueryMatch = `sed -i 's|rules:|&\n  - matches: [{path: {value: /cart/y}, queryParams: [{name: v, value: a}]}]|' m/route.yaml`
 	condition := func(text string) string { return "sed -i 's|/cart}|/cart}, " + text + "|' m/route.yaml" }
 	for name, c := range map[string]struct {
 		script, args, log string
@@ -164,6 +169,8 @@ func TestReplayReports(t *testing.T) {
 		"unlogged query": {script: condition("queryParams: [{name: v, value: a}]") + commit + "sed -i 's/value: a/value: b/' m/route.yaml", args: "--base HEAD",
 			log:  `{"method":"GET","path":"/x","host":"shop.test","port":8080,"client":"192.0.2.7","status":404,"flags":"NR"}`,
 			want: []string{"HTTPRoute/shop/web spec.rules[0] has changed, but the log lacks the query"}},
+		"new query match": {script: addsQueryMatch, args: "--base HEAD", log: textLine("/cart/x") + textLine("/cart/y"), want: []string{"1 same, 1 undecided"}},
+		"logged query":    {script: addsQueryMatch, args: "--base HEAD", log: textLine("/cart/y?v=b"), want: []string{"1 same"}},
 		"unchanged rule with an unlogged header": {script: condition("headers: [{name: x-beta, value: a}]") + commit + "sed -i 's/rules:/&\\n  - matches: [{path: {value: \\/y}}]/' m/route.yaml",
 			args: "--base HEAD --format markdown", log: cart + "x", want: []string{"1 same", "--log -\n```"}},
 		"times and line numbers": {log: cart + "\nstarting\nready\n" + strings.Replace(cart, "+0000", "+0100", 1),

@@ -1,9 +1,12 @@
 package endtoend
 
 import (
+	"crypto/tls"
 	"fmt"
+	"net"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
@@ -85,4 +88,43 @@ func TestTracesKeepTheCallersDecision(t *testing.T) {
 			t.Errorf("the log has %v", line)
 		}
 	})
+}
+
+func TestCollectorIsVerified(t *testing.T) {
+	t.Parallel()
+	cert, key := testenv.Certificate{Names: []string{"localhost"}}.Issue()
+	pair, err := tls.X509KeyPair(cert, key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ca := fmt.Sprintf("{apiVersion: v1, kind: Secret, metadata: {name: ca, namespace: app}, stringData: {ca.crt: %q}}\n", cert)
+	for name, c := range map[string]struct {
+		setting   string
+		isTrusted bool
+	}{"with its CA": {"caSecretRef: {name: ca}", true}, "with the system's CAs": {"", false}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			collector, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{pair}, NextProtos: []string{"h2"}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer collector.Close()
+			s := guardedSite{t, porttest.Free(t, 2)}
+			config := defaultsMap(fmt.Sprintf("tracing: {url: 'https://localhost:%d', %s}", collector.Addr().(*net.TCPAddr).Port, c.setting), "")
+			testenv.Envoy(t)
+			g := &gateway{t: t, dir: t.TempDir(), state: t.TempDir(), log: &buffer{}}
+			g.write("all.yaml", join(s.listeners(), patientModule, service("web", newBackend(t, "web", nil)), routeOfEachKind("web", "web"), config, ca))
+			g.run("--namespace", "app")
+			s.await("/web", 200)
+			defer time.AfterFunc(time.Minute, func() { collector.Close() }).Stop()
+			conn, err := collector.Accept()
+			if err != nil {
+				t.Fatalf("Envoy does not call the collector: %v", err)
+			}
+			defer conn.Close()
+			if err := conn.(*tls.Conn).HandshakeContext(t.Context()); (err == nil) != c.isTrusted {
+				t.Errorf("the handshake ends with %v", err)
+			}
+		})
+	}
 }

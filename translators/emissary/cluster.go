@@ -24,7 +24,9 @@ type upstream struct {
 	field string
 	// gatewayWide marks a gateway-wide service, such as an AuthService. The load balancer of the Module resource does not apply to
 	// it.
-	gatewayWide  bool
+	gatewayWide bool
+	// trust, if set, verifies an https server.
+	trust        *serverTrust
 	resolver     string
 	tls          string
 	hostRewrite  string
@@ -116,6 +118,9 @@ func (l *translation) cluster(u upstream) (*ir.Cluster, []ir.HashPolicy, service
 	}
 	if tls != nil {
 		tls.SNI = l.serverName(c, u)
+	}
+	if tls != nil && u.trust != nil {
+		l.verify(c, u.trust)
 	}
 	hash := l.balance(c, u, kind, svc)
 	l.healthChecks(c, u.healthChecks)

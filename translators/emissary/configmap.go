@@ -46,6 +46,8 @@ type configMapDefaults struct {
 	diagnostics []snapshot.Diagnostic
 	// services has a TracingService and a RateLimitService with the identity of the ConfigMap, if it configures them.
 	services map[snapshot.GroupKind]*snapshot.Object
+	// trust has the CAs of those servers, by the section's name.
+	trust map[string]*serverTrust
 	// tracedPercent can have a fraction, unlike the sampling of a TracingService.
 	tracedPercent     *float64
 	logType, logLevel string
@@ -65,7 +67,7 @@ type defaultsReader struct {
 }
 
 func (f *FrontEnd) readDefaults(s *settings, o *snapshot.Object, module map[string]any) {
-	s.defaults = configMapDefaults{object: o, services: map[snapshot.GroupKind]*snapshot.Object{}}
+	s.defaults = configMapDefaults{object: o, services: map[snapshot.GroupKind]*snapshot.Object{}, trust: map[string]*serverTrust{}}
 	l := &translation{f: f, o: o, set: s, out: &ir.Fragments{}}
 	r := defaultsReader{&reader{l: l, s: s, path: defaultsPath}, module}
 	text := o.Spec.(*snapshot.ConfigMap).Data[decoder.KeyDefaults]
@@ -240,7 +242,7 @@ func (r defaultsReader) backendLimit(field string) *uint32 {
 }
 
 func (r defaultsReader) readTracing() {
-	spec := &api.TracingServiceSpec{Driver: "opentelemetry", Service: r.serverURL(), Config: &api.TraceConfig{ServiceName: "chancery"}}
+	spec := &api.TracingServiceSpec{Driver: "opentelemetry", Service: r.serverURL("tracing"), Config: &api.TraceConfig{ServiceName: "chancery"}}
 	r.text("serviceName", &spec.Config.ServiceName)
 	percent := 100.0
 	r.decode("percent", &percent)
@@ -255,7 +257,7 @@ func (r defaultsReader) readTracing() {
 }
 
 func (r defaultsReader) readRateLimitServer() {
-	spec := &api.RateLimitServiceSpec{Service: r.serverURL(), ProtocolVersion: "v3"}
+	spec := &api.RateLimitServiceSpec{Service: r.serverURL("rateLimitServer"), ProtocolVersion: "v3"}
 	failOpen, timeout := false, "1s"
 	r.text("domain", &spec.Domain)
 	r.flag("failOpen", &failOpen)
@@ -271,9 +273,12 @@ func (r defaultsReader) readRateLimitServer() {
 	r.addService(api.KindRateLimitService, spec)
 }
 
-func (r defaultsReader) serverURL() (url string) {
+// serverURL reads the URL of a section's server, and its CA.
+func (r defaultsReader) serverURL(section string) (url string) {
 	const help = "write http://HOST:PORT with the server's gRPC port"
 	r.text("url", &url)
+	trust := r.serverTrust()
+	r.s.defaults.trust[section] = trust
 	switch server, err := parseService(url); {
 	case r.rejected("url"):
 	case url == "":
@@ -282,8 +287,8 @@ func (r defaultsReader) serverURL() (url string) {
 		r.invalid("url", err.Error(), help)
 	case server.extra != "":
 		r.invalid("url", "the URL of a gRPC server has no path", help)
-	case server.scheme == "https":
-		r.l.warn(codeClusterUnverified, r.path+".url", "the server's certificate is not verified", "use a server inside the cluster")
+	case server.scheme != "https" && trust.secret != "":
+		r.invalid("caSecretRef", "a CA needs an https URL", "change the URL or remove the field")
 	}
 	return url
 }
@@ -326,10 +331,11 @@ func (l *translation) emitDefaults() {
 				"has no effect: "+active.Ref.String()+" takes precedence", "remove one of the two"))
 			return
 		}
-		// readDefaults has reported the errors under the names of the user's fields.
 		t := l.dryRun(own)
 		translate(t)
-		l.out.Join(&ir.Fragments{Clusters: t.out.Clusters})
+		// readDefaults has reported the other errors, under the names of the user's fields.
+		aboutCA := slices.DeleteFunc(t.out.Diagnostics, func(d snapshot.Diagnostic) bool { return !strings.HasPrefix(d.Path, defaultsPath) })
+		l.out.Join(&ir.Fragments{Clusters: t.out.Clusters, Secrets: t.out.Secrets, Diagnostics: aboutCA})
 	}
 	emit("tracing", api.KindTracingService, func(t *translation) { t.tracing(t.o.Spec.(*api.TracingServiceSpec)) })
 	emit("rateLimitServer", api.KindRateLimitService, func(t *translation) { t.rateLimit(t.o.Spec.(*api.RateLimitServiceSpec)) })

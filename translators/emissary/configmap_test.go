@@ -40,7 +40,9 @@ func TestDefaultsMessages(t *testing.T) {
 		{name: "number as URL", defaults: "tracing: {url: 1}", want: "1 is not a string"},
 		{name: "no URL", defaults: "tracing: {percent: 1}", want: "a URL is required"},
 		{name: "URL with a path", defaults: "tracing: {url: otel/v1/traces}", want: "the URL of a gRPC server has no path"},
-		{name: "https URL", defaults: "tracing: {url: 'https://otel'}", want: "the server's certificate is not verified"},
+		{name: "https URL", defaults: "tracing: {url: 'https://otel'}"},
+		{name: "CA without https", defaults: "tracing: {url: otel, caSecretRef: {name: ca}}", want: "a CA needs an https URL"},
+		{name: "CA without a name", defaults: "tracing: {url: 'https://otel', caSecretRef: {}}", want: "the name is missing"},
 		{name: "fields of a text log", defaults: "accessLog: {format: Text, fields: {a: b}}", want: "the format Text has no fields"},
 		{name: "fields with a text log of the Module resource", defaults: "accessLog: {fields: {a: b}}", module: "envoy_log_type: TEXT", want: yields("envoy_log_type")},
 		{name: "JSON with attribution", defaults: "accessLog: {format: JSON}", attribution: true},
@@ -125,11 +127,11 @@ func TestDefaultsSampleAFractionOfNewTraces(t *testing.T) {
 	wantValue(t, "spans have route names", tracing.RouteNames, true)
 }
 
-func TestHTTPSServerOfTheDefaultsGetsItsHostAsServerName(t *testing.T) {
+func TestHTTPSServerOfTheDefaultsIsVerifiedWithTheSystemsCAs(t *testing.T) {
 	t.Parallel()
 	w := newFixture(t, documents(defaultsDoc("gw", "tracing: {url: 'https://otel.app'}"), resource("Service", "otel", "ports: [{port: 443}]")))
 	clusters := w.Ambient(w.view()).Clusters
-	equal(t, "TLS", clusters[len(clusters)-1].TLS, `{"sni":"otel.app"}`)
+	equal(t, "TLS", clusters[len(clusters)-1].TLS, `{"sni":"otel.app","validation":"gateway/system/ca","verifySan":["otel.app"]}`)
 }
 
 func TestDefaultsWithoutEffect(t *testing.T) {

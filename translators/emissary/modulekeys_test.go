@@ -76,7 +76,7 @@ var moduleKeys = []struct {
 }{
 	{"Access log", []moduleKey{
 		{"envoy_log_type", "`text`, `json` or `typed_json`", "`text`", "Format of the access log. With `typed_json`, numbers are not quoted."},
-		{"envoy_log_format", "string, or object for JSON", "Emissary's format",
+		{"envoy_log_format", "string, or object for JSON", "Emissary's format, without the query",
 			"The line or its fields, with Envoy's command operators, such as `%RESPONSE_CODE%`. Traffic attribution replaces it."},
 		{"envoy_log_path", "string", "`/dev/fd/1`", "File to which Envoy logs HTTP requests."},
 		{"attribution_log_fields", "map of strings", "",

@@ -156,7 +156,7 @@ func (l *translation) tracing(spec *api.TracingServiceSpec) *ir.Tracing {
 	if len(spec.DeprecatedTagHeaders) > 0 {
 		l.warn(codeServiceNoEffect, "spec.tag_headers", "accepted, but has no effect, as in Emissary 4", "use custom_tags")
 	}
-	c, server := l.gatewayServiceCluster(upstream{service: spec.Service, grpc: grpc, statsName: spec.StatsName, tag: "tracing"})
+	c, server := l.gatewayServiceCluster(upstream{service: spec.Service, grpc: grpc, statsName: spec.StatsName, tag: "tracing", trust: l.trustOf("tracing")})
 	if c == nil {
 		return nil
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/internal/clustername"
 	"github.com/chancery-gateway/chancery/translators/internal/httptext"
+	"github.com/chancery-gateway/chancery/translators/internal/tlssecret"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -113,15 +114,9 @@ func ReadSecret(ref ir.SecretRef, v *snapshot.View) (*ir.Secret, error) {
 	return &ir.Secret{Name: ref.ID(), Data: data, Origins: []ir.Origin{o.Ref}}, nil
 }
 
-// Servers at https URLs are verified with the CAs of Envoy's machine.
-const (
-	systemCAName = "gateway/system/ca"
-	systemCAFile = "/etc/ssl/certs/ca-certificates.crt"
-)
-
 // SystemCA returns the Secret that the clusters of https URLs refer to.
 func SystemCA(origins []ir.Origin) *ir.Secret {
-	return &ir.Secret{Name: systemCAName, CAFile: systemCAFile, Origins: origins}
+	return tlssecret.SystemCA(origins)
 }
 
 // ClusterFor returns the cluster for a service's URL, without the global settings that emissary.FrontEnd.Server adds.
@@ -148,7 +143,7 @@ func ClusterFor(s *ir.Service, namespace string) (*ir.Cluster, error) {
 		c.Discovery, c.DNSFamily, sni = ir.DiscoveryStrictDNS, "v4_preferred", strings.TrimSuffix(c.Host, ".")
 	}
 	if u.Scheme == "https" {
-		c.Port, c.TLS = 443, &ir.UpstreamTLS{SNI: sni, Validation: systemCAName, VerifySAN: []string{cmp.Or(sni, c.Host)}}
+		c.Port, c.TLS = 443, &ir.UpstreamTLS{SNI: sni, Validation: tlssecret.SystemCAName, VerifySAN: []string{cmp.Or(sni, c.Host)}}
 	}
 	if u.Port() != "" {
 		port, err := strconv.ParseUint(u.Port(), 10, 16)

@@ -28,13 +28,16 @@ func parseText(text string) (Line, error) {
 		return Line{}, errOtherLine
 	}
 	var l Line
-	l.Exchange = Exchange{Method: orEmpty(words[0]), Target: words[1], LogsQuery: true, Status: uint32(status), BodyBytes: number(words[5]),
+	l.Exchange = Exchange{Method: orEmpty(words[0]), Target: words[1], LogsQuery: hasQuery(words[1]), Status: uint32(status), BodyBytes: number(words[5]),
 		ForwardedFor: orEmpty(quoted[0]), Host: orEmpty(quoted[3]), Protocol: strings.TrimSuffix(words[2], `"`)}
 	l.Headers = []Header{{"user-agent", orEmpty(quoted[1])}}
 	l.Time = parseTime(time.RFC3339, start[strings.LastIndexByte(start, '[')+1:])
 	l.setHandling(words[4], orEmpty(quoted[4]))
 	return l, nil
 }
+
+// hasQuery reports whether a line shows its query. The default formats omit it, but a written one or an earlier release's may not.
+func hasQuery(target string) bool { return strings.Contains(target, "?") }
 
 // scalar is a JSON value of any type. Envoy's JSON logs differ in whether they quote numbers, and write null or "-" for no value.
 type scalar struct {
@@ -152,7 +155,7 @@ func (j *jsonLine) readAttribution(l *Line) {
 }
 
 func (j *jsonLine) readEnvoyFields(l *Line) {
-	l.Host, l.ServerName, l.LogsQuery = j.Authority.text, j.RequestedServerName.text, true
+	l.Host, l.ServerName, l.LogsQuery = j.Authority.text, j.RequestedServerName.text, hasQuery(l.Target)
 	l.ForwardedFor, l.Status, l.Cluster = j.ForwardedFor.text, uint32(number(j.ResponseCode.text)), j.UpstreamCluster.text
 	if local, err := netip.ParseAddrPort(j.LocalAddress.text); err == nil {
 		l.Port = uint32(local.Port())

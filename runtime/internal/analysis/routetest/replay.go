@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/accesslog"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/hostnames"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
@@ -33,6 +34,8 @@ type Replay struct {
 	seen       observations
 	headers    *headerUses
 	upstreams  upstreamRules
+	// matchesQueries is set if a route of either side has a query match.
+	matchesQueries bool
 	// counters has the count to which a line with a hash adds.
 	counters map[uint64]*int
 
@@ -52,6 +55,9 @@ func NewReplay(now, base *Side, withCoverage bool) *Replay {
 			continue
 		}
 		r.headers.add(s)
+		for route := range ir.AllRoutes(s.program.RouteConfigs) {
+			r.matchesQueries = r.matchesQueries || len(route.Match.Query) > 0
+		}
 		for o := range s.result.Snapshot.List(ingress.Kind) {
 			r.upstreams.addIngress(o)
 		}
@@ -130,6 +136,10 @@ func (r *Replay) compare(l *accesslog.Line) difference {
 		return r.compareWithLog(l)
 	}
 	d := r.compareWithBase(l)
+	isSame := d.effect == "" && d.unknown == nil
+	if isSame && r.changesWithQuery(l, d.request) {
+		return undecidedBecause("the result depends on the query, which the log lacks")
+	}
 	if d.unknown != nil {
 		d = cmp.Or(r.changeBehindPatch(l), d)
 	}
@@ -145,6 +155,35 @@ func (r *Replay) compare(l *accesslog.Line) difference {
 		r.seen.skipsBase = true
 	}
 	return moved
+}
+
+// changesWithQuery reports whether an unchanged line would change if its request had the query that a route for its host and path
+// matches. now is the line's prediction.
+func (r *Replay) changesWithQuery(l *accesslog.Line, now *candidate) bool {
+	if l.LogsQuery || !r.matchesQueries {
+		return false
+	}
+	// An assumed query does not count for the coverage.
+	reached := r.reached
+	r.reached = map[ruleID]bool{}
+	defer func() { r.reached = reached }()
+	for _, m := range slices.Concat(now.Trace.Unmet, r.base.evaluate(now.guess).Trace.Unmet) {
+		if len(m.Query) == 0 {
+			continue
+		}
+		var query []string
+		for name, value := range access.ExampleValues(m.Query) {
+			query = append(query, name+"="+value)
+		}
+		slices.Sort(query)
+		withQuery := *l
+		withQuery.Target += "?" + strings.Join(query, "&")
+		withQuery.LogsQuery = true
+		if r.compareWithBase(&withQuery).effect != "" {
+			return true
+		}
+	}
+	return false
 }
 
 // changeBehindPatch returns the change that the edit makes to a line without any patch, or the zero value. A

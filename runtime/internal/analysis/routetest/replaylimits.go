@@ -67,7 +67,7 @@ func (r *Replay) notes() (notes []string) {
 			notes = append(notes, note)
 		}
 	}
-	const needBase = "these changes are not found: new authentication, a new header condition, a changed rewrite or redirect target"
+	const needBase = "these changes are not found: new authentication, a new header or query condition, a changed rewrite or redirect target"
 	add(r.seen.needsHost, "Served requests cannot be predicted, because the log has no host. Add $scheme://$host to the format in the "+
 		"ConfigMap of ingress-nginx, and record a new log:\n"+accesslog.NginxSetting)
 	add(r.seen.lacksScheme, "This log has no scheme, so it hides new HTTPS redirects.")

@@ -73,6 +73,8 @@ func indirectCause(change plan.Change, added snapshot.Ref) string {
 		return added.Kind == addedKind && strings.HasPrefix(change.Field, field) && source.Object.Kind == namedKind
 	}
 	switch {
+	case is("ConfigMap", "globalRateLimit", "Mapping"):
+		return "the rate limit server puts the labels into effect"
 	case source.Field != "" && slices.Contains(strings.Fields(enablingKinds), added.Kind):
 		return "the added object puts a written value into effect"
 	case source.By != "", source.Object.Kind == "Translator":
