@@ -49,8 +49,8 @@ func TestDiscoveryClosesOnlyRoutesThatLackAURL(t *testing.T) {
 		{name: "not HTTP", guard: login, document: strings.Replace(good, "https://login", "ftp://login", 1), message: "add authorizationUrl", closed: true},
 		{name: "written URL", guard: "oidc: {" + issuerLogin + ", token: {url: 'https://b.test/t'}}", document: documentWithToken("https://b.test/t")},
 		{name: "ID token without keys", guard: "oidc: {" + issuerLogin + ", idToken: {issuer: 'https://b.test'}}", document: good, message: "b.test", closed: true},
-		{name: "only provider", guard: "jwt: {providers: [{issuer: 'https://b.test'}]}", message: "b.test", closed: true},
-		{name: "second provider", guard: "jwt: {providers: [{issuer: 'https://b.test'}, {issuer: 'https://id.test'}]}", document: good, message: "b.test"},
+		{name: "only provider", guard: "jwt: {providers: [{issuer: 'https://b.test', audiences: [a]}]}", message: "b.test", closed: true},
+		{name: "second provider", guard: "jwt: {providers: [{issuer: 'https://b.test', audiences: [a]}, {issuer: 'https://id.test', audiences: [a]}]}", document: good, message: "b.test"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := load(t, "in.yaml", gatewayBase+guardedAndOpenRoute(c.guard)+loginSecret)

@@ -29,7 +29,7 @@ var policySamples = map[string]policySample{
 	"ipAllow":         {a: "[10.0.0.0/8]", b: "[10.1.0.0/16]"},
 	"ipDeny":          {a: "[10.0.0.0/8]", b: "[192.0.2.7]"},
 	"restrictedPaths": {a: "{prefixes: [/a]}", b: "{prefixes: [/a], ipAllow: [192.0.2.7]}"},
-	"jwt":             {a: "{providers: [{remoteJwks: {url: 'http://a/keys'}}]}", b: "{providers: [{remoteJwks: {url: 'http://b/keys'}}]}"},
+	"jwt":             {a: "{providers: [{audiences: [a], remoteJwks: {url: 'http://a/keys'}}]}", b: "{providers: [{audiences: [a], remoteJwks: {url: 'http://b/keys'}}]}"},
 	"oidc":            {a: "{clientId: a, " + oidcFields + "}", b: "{clientId: b, " + oidcFields + "}"},
 	"apiKey":          {a: "{secretRef: {name: s}}", b: "{secretRef: {name: s}, from: [{query: key}]}"},
 	"basicAuth":       {a: "{secretRef: {name: s}, realm: a}", b: "{secretRef: {name: s}, realm: b}"},

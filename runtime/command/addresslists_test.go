@@ -70,7 +70,7 @@ func TestUnreadablePolicyWithListsClosesItsRoute(t *testing.T) {
 }
 
 func TestUnknownListsHideNoWidening(t *testing.T) {
-	const placeholder, login = "ipAllow: [0.0.0.0/32], ", "jwt: {providers: [{issuer: a, remoteJwks: {url: 'https://auth.test'}}]}"
+	const placeholder, login = "ipAllow: [0.0.0.0/32], ", "jwt: {providers: [{issuer: a, audiences: [a], remoteJwks: {url: 'https://auth.test'}}]}"
 	const gap, widens = "lacks the Policy with the named IP lists", "no longer"
 	office := adminPolicy("clients", "office", "")
 	for name, c := range map[string]struct {

@@ -113,7 +113,7 @@ func TestReplayReports(t *testing.T) {
 
 		"deleted route": {script: "rm m/route.yaml", args: "--base HEAD", log: cart, exit: 1, want: []string{"see HTTPRoute/shop/web at HEAD:m/route.yaml:8"}},
 		"new login":     {script: login, args: "--base HEAD", log: cart, exit: 1, want: []string{"1 rejected: externalAuth", "see RoutePolicy/shop/users"}},
-		"other login": {script: login + commit + "sed -i 's/externalAuth: .*/jwt: {providers: [{issuer: a, remoteJwks: {url: \"https:\\/\\/id.test\"}}]}}}/' m/route.yaml",
+		"other login": {script: login + commit + "sed -i 's/externalAuth: .*/jwt: {providers: [{issuer: a, audiences: [a], remoteJwks: {url: \"https:\\/\\/id.test\"}}]}}}/' m/route.yaml",
 			args: "--base HEAD", log: cart, exit: 1, want: []string{"1 rejected: jwt"}},
 		"higher body limit": {script: login + " && sed -i 's/externalAuth: .*/bodyLimit: {maxBytes: 10}}}/' m/route.yaml" + commit + "sed -i s/10/20/ m/route.yaml",
 			args: "--base HEAD", log: strings.NewReplacer(" 200 9", " 413 9", "10.0.0.9:80", "-").Replace(cart), exit: 2, want: []string{"1 undecided: the body limit rises"}},

@@ -218,7 +218,7 @@ func TestDiffPrintsNoCommand(t *testing.T) {
 	gateway := yamlObject(gatewayV1, "Gateway", "name: edge", "spec: {gatewayClassName: chancery, listeners: [{name: http, port: 80, protocol: HTTP}]}")
 	route := yamlObject(gatewayV1, "HTTPRoute", "name: a", "spec: {parentRefs: [{name: edge}], rules: [{backendRefs: [{name: web, port: 80}]}]}")
 	login := yamlObject("chancery.dev/v1alpha1", "RoutePolicy", "name: a", "spec: {targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: a}], "+
-		"jwt: {providers: [{issuer: '##[error]a', remoteJwks: {url: 'https://id.test/keys'}}]}}")
+		"jwt: {providers: [{issuer: '##[error]a', audiences: [a], remoteJwks: {url: 'https://id.test/keys'}}]}}")
 	for _, flag := range []string{"--access=false", "--access"} {
 		_, out, errs := call(t, "", "diff", flag, writeFile(t, "a.yaml", gateway+route+login), writeFile(t, "a.yaml", gateway+route))
 		if text := out + errs; !strings.Contains(text, "[error]a") || strings.Contains(text, "##[") {

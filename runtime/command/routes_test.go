@@ -32,7 +32,7 @@ func policyFor(kind, name, fields string) string {
 }
 
 func TestRoutesListsGuardsWithoutValues(t *testing.T) {
-	const providers = "providers: [{issuer: a, remoteJwks: {url: 'http://127.0.0.1:1'}, requiredClaims: [{name: c, values: [s3cret]}]}]"
+	const providers = "providers: [{issuer: a, audiences: [a], remoteJwks: {url: 'http://127.0.0.1:1'}, requiredClaims: [{name: c, values: [s3cret]}]}]"
 	input := working + twoPortGateway + redirectRoute("orphan", "name: elsewhere") + redirectRoute("moved", "name: g") +
 		listedRoute("open", "matches: [{path: {value: '/a;=1'}, headers: [{name: x-key, value: s3cret}], queryParams: [{name: k, value: s3cret}]}]") +
 		yamlObject(gatewayV1, "TCPRoute", "name: db", "spec: {parentRefs: [{name: g}], rules: [{backendRefs: [{name: web, port: 80}]}]}")
@@ -68,7 +68,7 @@ func TestRoutesListsGuardsWithoutValues(t *testing.T) {
 func TestRoutesNamesAccessForPeopleAndForPrograms(t *testing.T) {
 	quiet(t)
 	guarded := func(fields string) string {
-		const jwt = "jwt: {providers: [{issuer: a, remoteJwks: {url: 'http://127.0.0.1:1'}}]"
+		const jwt = "jwt: {providers: [{issuer: a, audiences: [a], remoteJwks: {url: 'http://127.0.0.1:1'}}]"
 		return listedRoute("a", "") + policyFor("HTTPRoute", "a", jwt+fields)
 	}
 	responding := func(status string) string {

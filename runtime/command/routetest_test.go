@@ -16,7 +16,7 @@ func shopPolicyOn(route, fields string) string {
 
 // testedShop has one route for each kind of result, at the path /NAME of shop.test.
 func testedShop() string {
-	const token = "jwt: {providers: [{issuer: a, remoteJwks: {url: 'https://id.test/keys'}, claimsToHeaders: [{claim: email, header: x-email}]%s}]%s}"
+	const token = "jwt: {providers: [{issuer: a, audiences: ['https://shop/'], remoteJwks: {url: 'https://id.test/keys'}, claimsToHeaders: [{claim: email, header: x-email}]%s}]%s}"
 	text := openGateway + shopService("web") + shopService("next") +
 		yamlObject("v1", "Secret", "name: secrets, namespace: shop", "stringData: {api-keys: 'ci:k3y-of-the-ci-client', client-secret: s3cret}")
 	for name, fields := range map[string]string{
@@ -30,7 +30,7 @@ func testedShop() string {
 		"server":   "externalAuth: {http: {url: 'http://web:80'}}",
 		"body":     "bodyLimit: {maxBytes: 10}",
 		"closed":   "ipDeny: [nonsense]",
-		"audience": fmt.Sprintf(token, ", audiences: ['https://shop/']", ""),
+		"audience": fmt.Sprintf(token, "", ""),
 	} {
 		text += shopRoute(name, "public", "hostnames: [shop.test], rules: ["+ruleTo("/"+name, "web")+"]") + shopPolicyOn(name, fields)
 	}

@@ -100,7 +100,7 @@ func TestTenantGrants(t *testing.T) {
 		{"granted ConsulResolver", own + "service: db, resolver: dc\nConsulResolver b/dc address: consul.test\n" + tenantB + "backends: [db.service.consul]", "", "7080 b.test/ = "},
 		{"granted Consul name", own + "service: db.service.consul\n" + tenantB + "backends: ['*.consul']", "", "7080 b.test/ = db.service.consul"},
 		{"Consul name as a JWKS server", own + "service: web\nRoutePolicy b/x targetRefs: [{group: getambassador.io, kind: Mapping, name: x}], " +
-			"jwt: {providers: [{remoteJwks: {url: 'https://db.service.consul'}}]}", "006 spec.jwt", "7080 b.test/ = 503"},
+			"jwt: {providers: [{audiences: [a], remoteJwks: {url: 'https://db.service.consul'}}]}", "006 spec.jwt", "7080 b.test/ = 503"},
 		{"trailing dot", "Host b/h hostname: b.test\nMapping b/x hostname: '*', prefix: /, service: web", "002 spec.hostname", "7080 b.test/ = 301; 7080 b.test./ = 404"},
 		{"granted address", own + "service: 10.20.0.7", "", "7080 b.test/ = 10.20.0.7"},
 		{"backend by alias", own + "service: alias\nService b/alias type: ExternalName, externalName: web.a.svc", "006 spec.service", "7080 b.test/ = 503"},

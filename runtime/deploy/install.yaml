@@ -974,6 +974,7 @@ spec:
                   properties:
                     clientHeader:
                       description: Request header in which the backend receives the client's name. The default is none.
+                      nullable: true
                       type: string
                     from:
                       description: Locations of the API key. The default is the header x-api-key.
@@ -981,24 +982,31 @@ spec:
                         properties:
                           cookie:
                             description: Name of a cookie.
+                            nullable: true
                             type: string
                           header:
                             description: Name of a request header. Set exactly one of header, query and cookie.
+                            nullable: true
                             type: string
                           prefix:
                             description: Not valid for an API key. Only a JWT can have a prefix.
+                            nullable: true
                             type: string
                           query:
                             description: Name of a query parameter.
+                            nullable: true
                             type: string
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
+                      nullable: true
                       type: array
                     secretRef:
                       description: 'Secret with one client:key per line under the key api-keys. A # after a space starts a comment. To rotate a key, list its client twice.'
+                      nullable: true
                       properties:
                         name:
                           description: Name of an Opaque Secret in the policy's namespace.
+                          nullable: true
                           type: string
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
@@ -1024,16 +1032,19 @@ spec:
                               properties:
                                 name:
                                   description: Name of the claim. A dot selects a nested claim, and \. is a dot inside a name.
+                                  nullable: true
                                   type: string
                                 suffixes:
                                   description: Accepted endings of the claim or of an element, such as @example.com. Set values, suffixes or both.
                                   items:
                                     type: string
+                                  nullable: true
                                   type: array
                                 values:
                                   description: The claim, or an element of it, must equal one of these values or have one of the suffixes.
                                   items:
                                     type: string
+                                  nullable: true
                                   type: array
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
@@ -1045,16 +1056,19 @@ spec:
                               properties:
                                 name:
                                   description: Name of a header that a guard sets, such as an entry of externalAuth.responseHeaders.
+                                  nullable: true
                                   type: string
                                 suffixes:
                                   description: Accepted endings of the header, such as @example.com. Set values, suffixes or both.
                                   items:
                                     type: string
+                                  nullable: true
                                   type: array
                                 values:
                                   description: The header must equal one of these values or have one of the suffixes.
                                   items:
                                     type: string
+                                  nullable: true
                                   type: array
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
@@ -1072,6 +1086,7 @@ spec:
                             description: Client address ranges, of which one must contain the client. By default, every client matches.
                             items:
                               type: string
+                            nullable: true
                             type: array
                           claims:
                             description: Conditions that one token of a trusted jwt or oidc guard must all meet. The default is none.
@@ -1079,19 +1094,23 @@ spec:
                               properties:
                                 name:
                                   description: Name of the claim. A dot selects a nested claim, and \. is a dot inside a name.
+                                  nullable: true
                                   type: string
                                 suffixes:
                                   description: Accepted endings of the claim or of an element, such as @example.com. Set values, suffixes or both.
                                   items:
                                     type: string
+                                  nullable: true
                                   type: array
                                 values:
                                   description: The claim, or an element of it, must equal one of these values or have one of the suffixes.
                                   items:
                                     type: string
+                                  nullable: true
                                   type: array
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
+                            nullable: true
                             type: array
                           headers:
                             description: Conditions on identity headers of trusted guards, which must all hold. The default is none.
@@ -1099,19 +1118,23 @@ spec:
                               properties:
                                 name:
                                   description: Name of a header that a guard sets, such as an entry of externalAuth.responseHeaders.
+                                  nullable: true
                                   type: string
                                 suffixes:
                                   description: Accepted endings of the header, such as @example.com. Set values, suffixes or both.
                                   items:
                                     type: string
+                                  nullable: true
                                   type: array
                                 values:
                                   description: The header must equal one of these values or have one of the suffixes.
                                   items:
                                     type: string
+                                  nullable: true
                                   type: array
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
+                            nullable: true
                             type: array
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
@@ -1167,12 +1190,15 @@ spec:
                       x-kubernetes-preserve-unknown-fields: true
                     tls:
                       description: Uses TLS for a backend without TLS settings of its own. The system CAs verify it, unless insecureSkipVerify is set. Write {} for the defaults, because a key without a value counts as absent.
+                      nullable: true
                       properties:
                         insecureSkipVerify:
                           description: Accepts any certificate. The default is false.
+                          nullable: true
                           type: boolean
                         serverName:
                           description: Server name (SNI) to send, which the certificate must have. The default is the backend's name.
+                          nullable: true
                           type: string
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
@@ -1184,17 +1210,21 @@ spec:
                   properties:
                     realm:
                       description: Realm in the WWW-Authenticate header of a 401 response.
+                      nullable: true
                       type: string
                     secretRef:
                       description: Secret with an htpasswd file under the key htpasswd, or else .htpasswd or users. bcrypt (htpasswd -B) can have a cost of up to 14. SHA-256 and SHA-512 (-2, -5) must have fewer than 1,000,000 rounds.
+                      nullable: true
                       properties:
                         name:
                           description: Name of an Opaque Secret in the policy's namespace.
+                          nullable: true
                           type: string
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     userHeader:
                       description: Request header in which the backend receives the user name. The default is none.
+                      nullable: true
                       type: string
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
@@ -1300,80 +1330,102 @@ spec:
                   properties:
                     contextExtensions:
                       additionalProperties:
+                        nullable: true
                         type: string
                       description: Sent to a gRPC server with each request. Requires Envoy 1.40.
+                      nullable: true
                       type: object
                     exactUrl:
                       description: Calls http.url as written. The default is false, which appends the request's path.
+                      nullable: true
                       type: boolean
                     failOpen:
                       description: Allows requests while the server is unavailable. The default is false, which rejects them with statusOnError.
+                      nullable: true
                       type: boolean
                     grpc:
                       description: Server with Envoy's gRPC authorization API.
+                      nullable: true
                       properties:
                         caSecretRef:
                           description: Secret with PEM certificates under the key ca.crt. By default, the system CAs verify the server.
+                          nullable: true
                           properties:
                             name:
                               description: Name of an Opaque Secret in the policy's namespace.
+                              nullable: true
                               type: string
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         timeout:
                           description: Time to wait for the server, as a duration such as 500ms. The default is 5s.
+                          nullable: true
                           type: string
                         url:
                           description: Absolute http or https URL. A host without a dot is a Service in the policy's namespace, whose certificate for https must name SERVICE.NAMESPACE.
+                          nullable: true
                           type: string
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     http:
                       description: HTTP server. A 2xx response allows the request. A 204 does not allow an OPTIONS request, because servers often send that without checking credentials. The query parameters of url replace the request's parameters of the same name.
+                      nullable: true
                       properties:
                         caSecretRef:
                           description: Secret with PEM certificates under the key ca.crt. By default, the system CAs verify the server.
+                          nullable: true
                           properties:
                             name:
                               description: Name of an Opaque Secret in the policy's namespace.
+                              nullable: true
                               type: string
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         timeout:
                           description: Time to wait for the server, as a duration such as 500ms. The default is 5s.
+                          nullable: true
                           type: string
                         url:
                           description: Absolute http or https URL. A host without a dot is a Service in the policy's namespace, whose certificate for https must name SERVICE.NAMESPACE.
+                          nullable: true
                           type: string
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     keepMethodAndHost:
                       description: With exactUrl, keeps the request's method and Host header. The default is false.
+                      nullable: true
                       type: boolean
                     maxBodyBytes:
                       description: Sends the request body, of up to this many bytes (at most 1048576). A larger body gets 413. By default, no body is sent.
+                      nullable: true
                       type: integer
                     pathPrefix:
                       description: Precedes the request's path as written, so it can end in a slash or a query. By default, the path of http.url does, without a final slash. With this field, http.url must have no path.
+                      nullable: true
                       type: string
                     requestHeaders:
                       description: Client headers that the server receives in addition to Authorization. The default is Cookie for http, and all headers for grpc.
                       items:
                         type: string
+                      nullable: true
                       type: array
                     require200:
                       description: Allows a request only if the HTTP server responds with 200. The default is false, which accepts every 2xx.
+                      nullable: true
                       type: boolean
                     responseHeaders:
                       description: Headers that the server sets on the request to the backend. The client's values are removed. The default is none. Authorization and Cookie can be listed too; with signInUrl, the backend then receives only the server's value.
                       items:
                         type: string
+                      nullable: true
                       type: array
                     signInUrl:
                       description: Redirects to this URL if the server responds with 401. By default, the client gets the 401. Requires exactUrl, and excludes maxBodyBytes, keepMethodAndHost and require200. Envoy adds the request's URL as the parameter rd if that is missing. This URL, and the path and query of http.url, can contain $scheme, $host, $http_host, $request_method, $request_uri and $escaped_request_uri.
+                      nullable: true
                       type: string
                     statusOnError:
                       description: Status of a request while the server is unavailable, such as 503. The default is 403.
+                      nullable: true
                       type: integer
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
@@ -1477,6 +1529,7 @@ spec:
                   properties:
                     optional:
                       description: Admits requests without a token. An invalid token is still rejected, and an oidc login in the same policy stays required. The default is false.
+                      nullable: true
                       type: boolean
                     providers:
                       description: Issuers whose tokens are accepted. Each has one of jwks, jwksSecretRef and remoteJwks, or discovers its keys from its issuer. If one of several is invalid and the policy has no usable previous version, only its tokens get 401.
@@ -1486,17 +1539,21 @@ spec:
                             description: The aud claim must contain one of these values. By default, it is not checked.
                             items:
                               type: string
+                            nullable: true
                             type: array
                           caSecretRef:
                             description: Secret with PEM certificates under the key ca.crt. By default, the system CAs verify the server.
+                            nullable: true
                             properties:
                               name:
                                 description: Name of an Opaque Secret in the policy's namespace.
+                                nullable: true
                                 type: string
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           cacheDuration:
                             description: Time after which remote keys are fetched again, as a duration of at least 1s. The default is 30s, and rises to at most 10m if more than 15 namespaces use the URL. Among a namespace's guards with one URL, the shortest time applies.
+                            nullable: true
                             type: string
                           claimsToHeaders:
                             description: Claims that the backend receives in request headers. The client's values are removed. The default is none.
@@ -1504,12 +1561,15 @@ spec:
                               properties:
                                 claim:
                                   description: Name of the claim. A dot selects a nested claim, unless the name is a URI. \. is a dot inside a name.
+                                  nullable: true
                                   type: string
                                 header:
                                   description: Name of the request header.
+                                  nullable: true
                                   type: string
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
+                            nullable: true
                             type: array
                           from:
                             description: Locations of the token. The default is a bearer token in the Authorization header.
@@ -1517,49 +1577,63 @@ spec:
                               properties:
                                 cookie:
                                   description: Name of a cookie.
+                                  nullable: true
                                   type: string
                                 header:
                                   description: Name of a request header. Set exactly one of header, query and cookie.
+                                  nullable: true
                                   type: string
                                 prefix:
                                   description: Text before the token in the header, such as "Bearer ". The default is none.
+                                  nullable: true
                                   type: string
                                 query:
                                   description: Name of a query parameter.
+                                  nullable: true
                                   type: string
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
+                            nullable: true
                             type: array
                           issuer:
                             description: Value that the iss claim must have. By default, it is not checked.
+                            nullable: true
                             type: string
                           jwks:
                             description: JSON Web Key Set with the issuer's public keys.
+                            nullable: true
                             type: string
                           jwksSecretRef:
                             description: Secret with a JSON Web Key Set under the key jwks. It can hold symmetric keys.
+                            nullable: true
                             properties:
                               name:
                                 description: Name of an Opaque Secret in the policy's namespace.
+                                nullable: true
                                 type: string
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           remoteJwks:
                             description: Server from which the JSON Web Key Set is fetched.
+                            nullable: true
                             properties:
                               caSecretRef:
                                 description: Secret with PEM certificates under the key ca.crt. By default, the system CAs verify the server.
+                                nullable: true
                                 properties:
                                   name:
                                     description: Name of an Opaque Secret in the policy's namespace.
+                                    nullable: true
                                     type: string
                                 type: object
                                 x-kubernetes-preserve-unknown-fields: true
                               timeout:
                                 description: Time to wait for the server, as a duration such as 500ms. The default is 5s.
+                                nullable: true
                                 type: string
                               url:
                                 description: Absolute http or https URL. A host without a dot is a Service in the policy's namespace, whose certificate for https must name SERVICE.NAMESPACE.
+                                nullable: true
                                 type: string
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
@@ -1569,17 +1643,21 @@ spec:
                               properties:
                                 name:
                                   description: Name of the claim. A dot selects a nested claim, unless the name is a URI. \. is a dot inside a name.
+                                  nullable: true
                                   type: string
                                 values:
                                   description: The claim must equal or contain one of these values. By default, it only needs to be present.
                                   items:
                                     type: string
+                                  nullable: true
                                   type: array
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
+                            nullable: true
                             type: array
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
+                      nullable: true
                       type: array
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
@@ -1634,43 +1712,55 @@ spec:
                   properties:
                     authorizationUrl:
                       description: The provider's authorization endpoint, to which browsers without a session are redirected. By default, it is discovered.
+                      nullable: true
                       type: string
                     caSecretRef:
                       description: Secret whose ca.crt verifies the issuer's server, for discovery and the discovered URLs. The default is the system CAs.
+                      nullable: true
                       properties:
                         name:
                           description: Name of an Opaque Secret in the policy's namespace.
+                          nullable: true
                           type: string
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     clientAuthentication:
                       description: Basic for client_secret_basic, or Post for client_secret_post (the default).
+                      nullable: true
                       type: string
                     clientId:
                       description: 'ID of the client that is registered with the provider. The default is the key client-id of clientSecretRef. Without either, the routes respond with 503. The ID is not confidential: browsers receive it, and reports print it.'
+                      nullable: true
                       type: string
                     clientSecretRef:
                       description: Secret with the client secret under the key client-secret.
+                      nullable: true
                       properties:
                         name:
                           description: Name of an Opaque Secret in the policy's namespace.
+                          nullable: true
                           type: string
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     cookieDomain:
                       description: Shares the session among all hosts of this domain. By default, each host has its own session.
+                      nullable: true
                       type: string
                     endSessionUrl:
                       description: The provider's logout endpoint. If none is set or discovered, a logout ends only the gateway's session.
+                      nullable: true
                       type: string
                     forwardAccessToken:
                       description: Sends the access token to the backend as a bearer token. Without jwt, Envoy first removes the client's Authorization header, so a bearer token alone gets the redirect to the provider. The default is false.
+                      nullable: true
                       type: boolean
                     idToken:
                       description: Verifies the session's ID token. Without jwks, jwksSecretRef and remoteJwks, the keys are discovered. By default, every account of the provider is admitted. With this field, the user must sign in again if a refresh returns no new ID token.
+                      nullable: true
                       properties:
                         cacheDuration:
                           description: Time after which remote keys are fetched again, as a duration of at least 1s. The default is 30s, and rises to at most 10m if more than 15 namespaces use the URL. Among a namespace's guards with one URL, the shortest time applies.
+                          nullable: true
                           type: string
                         claimsToHeaders:
                           description: Claims that the backend receives in request headers. The client's values are removed. The default is none.
@@ -1678,43 +1768,55 @@ spec:
                             properties:
                               claim:
                                 description: Name of the claim. A dot selects a nested claim, unless the name is a URI. \. is a dot inside a name.
+                                nullable: true
                                 type: string
                               header:
                                 description: Name of the request header.
+                                nullable: true
                                 type: string
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
+                          nullable: true
                           type: array
                         issuer:
                           description: Value that the iss claim must have. The default is oidc.issuer. Without both, it is not checked.
+                          nullable: true
                           type: string
                         jwks:
                           description: JSON Web Key Set with the issuer's public keys.
+                          nullable: true
                           type: string
                         jwksSecretRef:
                           description: Secret with a JSON Web Key Set under the key jwks. It can hold symmetric keys.
+                          nullable: true
                           properties:
                             name:
                               description: Name of an Opaque Secret in the policy's namespace.
+                              nullable: true
                               type: string
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         remoteJwks:
                           description: Server from which the JSON Web Key Set is fetched.
+                          nullable: true
                           properties:
                             caSecretRef:
                               description: Secret with PEM certificates under the key ca.crt. By default, the system CAs verify the server.
+                              nullable: true
                               properties:
                                 name:
                                   description: Name of an Opaque Secret in the policy's namespace.
+                                  nullable: true
                                   type: string
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
                             timeout:
                               description: Time to wait for the server, as a duration such as 500ms. The default is 5s.
+                              nullable: true
                               type: string
                             url:
                               description: Absolute http or https URL. A host without a dot is a Service in the policy's namespace, whose certificate for https must name SERVICE.NAMESPACE.
+                              nullable: true
                               type: string
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
@@ -1724,47 +1826,59 @@ spec:
                             properties:
                               name:
                                 description: Name of the claim. A dot selects a nested claim, unless the name is a URI. \. is a dot inside a name.
+                                nullable: true
                                 type: string
                               values:
                                 description: The claim must equal or contain one of these values. By default, it only needs to be present.
                                 items:
                                   type: string
+                                nullable: true
                                 type: array
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
+                          nullable: true
                           type: array
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     issuer:
                       description: The provider's issuer URL. Unless both authorizationUrl and token.url are set, its discovery document supplies the missing URLs. Users must sign in again after a change from written URLs to discovery, but not after a change of the document.
+                      nullable: true
                       type: string
                     logoutPath:
                       description: Path that ends the session. The default is /oauth2/logout below the route's path prefix.
+                      nullable: true
                       type: string
                     redirectPath:
                       description: Path of the callback. The default is /oauth2/callback below the route's path prefix.
+                      nullable: true
                       type: string
                     scopes:
                       description: Scopes to request in addition to openid. The default is none.
                       items:
                         type: string
+                      nullable: true
                       type: array
                     token:
                       description: The provider's token endpoint, which Envoy calls. By default, its url is discovered.
+                      nullable: true
                       properties:
                         caSecretRef:
                           description: Secret with PEM certificates under the key ca.crt. By default, the system CAs verify the server.
+                          nullable: true
                           properties:
                             name:
                               description: Name of an Opaque Secret in the policy's namespace.
+                              nullable: true
                               type: string
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         timeout:
                           description: Time to wait for the server, as a duration such as 500ms. The default is 5s.
+                          nullable: true
                           type: string
                         url:
                           description: Absolute http or https URL. A host without a dot is a Service in the policy's namespace, whose certificate for https must name SERVICE.NAMESPACE.
+                          nullable: true
                           type: string
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
@@ -1901,11 +2015,13 @@ spec:
                       description: Client addresses or CIDR ranges that may request these paths. By default, no client may.
                       items:
                         type: string
+                      nullable: true
                       type: array
                     prefixes:
                       description: Prefixes of whole segments of the client's path, such as /metrics, in any letter case. A prefix consists of letters, digits, slashes and -._~. One prefix that is invalid, or too long for Envoy's limit on regular expressions, makes the guard invalid.
                       items:
                         type: string
+                      nullable: true
                       type: array
                   type: object
                   x-kubernetes-preserve-unknown-fields: true

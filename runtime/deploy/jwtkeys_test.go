@@ -50,7 +50,7 @@ func (p *replicaPair) addTokenRoute() *tokenRoute {
 	}))
 	p.t.Cleanup(issuer.Close)
 	p.client.Apply(fmt.Sprintf(`
-{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: tokens, namespace: %[1]s},
+{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: tokens, namespace: %[1]s, annotations: {chancery.dev/any-audience: "true"}},
  spec: {jwt: {providers: [{issuer: a, from: [{query: token}], remoteJwks: {url: %[2]q, timeout: 1m}}]}}}
 ---
 {apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: api, namespace: %[1]s, annotations: {chancery.dev/route-policies: tokens}},

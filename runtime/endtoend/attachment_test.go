@@ -36,7 +36,19 @@ func targetRefs(targets string) string {
 }
 
 func policyOn(name, targets string, fields ...string) string {
-	return fmt.Sprintf("apiVersion: chancery.dev/v1alpha1\nkind: RoutePolicy\nmetadata:\n  name: %s\n  namespace: app\nspec:\n  %s\n  %s\n", name, targetRefs(targets), strings.Join(fields, "\n  "))
+	spec := strings.Join(fields, "\n  ")
+	if metadata := anyAudience(spec); metadata != "" {
+		name += "\n  " + metadata
+	}
+	return fmt.Sprintf("apiVersion: chancery.dev/v1alpha1\nkind: RoutePolicy\nmetadata:\n  name: %s\n  namespace: app\nspec:\n  %s\n  %s\n", name, targetRefs(targets), spec)
+}
+
+// anyAudience returns the metadata that lets the JWT providers of a spec omit audiences, or "" if it has none.
+func anyAudience(spec string) string {
+	if !strings.Contains(spec, "providers:") {
+		return ""
+	}
+	return `annotations: {chancery.dev/any-audience: "true"}`
 }
 
 func v1Object(kind, name, spec string) string {

@@ -79,7 +79,7 @@ func TestBrokenRoutePolicyWithAGuard(t *testing.T) {
 		{with("basicAuth: {secretRef: {name: missing}}", "timeouts: {request: 45}"), "CH-ATTACH-002 spec.basicAuth.secretRef", "503", "503"},
 		{with("apiKey: {secretRef: {name: keys}}"), "CH-ATTACH-002 spec.apiKey.secretRef", "503", "503"},
 		{with("globalRateLimit: {descriptors: [{entries: [{value: a}]}]}"), "CH-ATTACH-002 spec.globalRateLimit", "503", "503"},
-		{with("jwt: {providers: [{issuer: '" + rejectedByEnvoy + "', remoteJwks: {url: 'http://auth'}}]}"), "", "503", "503"},
+		{with("jwt: {providers: [{issuer: '" + rejectedByEnvoy + "', audiences: [a], remoteJwks: {url: 'http://auth'}}]}"), "", "503", "503"},
 		// Any other error that could concern a guard keeps the previous version.
 		{replacing("192.0.2.1", "192.0.2.1, 192.0.2.x")(good), "CH-ATTACH-001 spec.ipDeny[1]", previous, "503"},
 		{replacing("ipDeny", "ipDenny")(good), "CH-API-005 spec.ipDenny", previous, "503"},
@@ -117,7 +117,7 @@ func TestBrokenRoutePolicyWithAGuard(t *testing.T) {
 		// An invalid entry of an allow list affects only itself.
 		{with("ipAllow: [192.0.2.0/24, 192.0.2.0/33]"), "CH-ATTACH-001 spec.ipAllow[1]", both, both},
 		{with("ipAllow: [192.0.2.0/24, 10.1]"), "CH-API-004 spec.ipAllow[1]", both, both},
-		{with("jwt: {providers: [{issuer: a}, {remoteJwks: {url: 'http://auth'}}]}"), "CH-ATTACH-001 spec.jwt.providers[0]", "p.ipDeny p.jwt", "p.ipDeny p.jwt"},
+		{with("jwt: {providers: [{issuer: a}, {audiences: [a], remoteJwks: {url: 'http://auth'}}]}"), "CH-ATTACH-001 spec.jwt.providers[0]", "p.ipDeny p.jwt", "p.ipDeny p.jwt"},
 	})
 }
 

@@ -33,7 +33,7 @@ func document(apiVersion, kind, id, metadata string, spec ...string) string {
 }
 
 func routePolicy(id string, spec ...string) string {
-	return document("chancery.dev/v1alpha1", "RoutePolicy", id, "", spec...)
+	return document("chancery.dev/v1alpha1", "RoutePolicy", id, anyAudience(strings.Join(spec, "")), spec...)
 }
 
 func adminMapping(id, metadata, host string, more ...string) string {

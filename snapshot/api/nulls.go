@@ -15,7 +15,8 @@ import (
 // CodeNoValue is the warning for a null in a spec of chancery.dev, or in a settings file.
 var CodeNoValue = snapshot.Notice.Code("CH-API-014", "A field has no value",
 	"A field of a chancery.dev object or of a settings file is null, for example because a template's value is unset. It counts as "+
-		"absent or empty, so an empty audiences admits every audience. A Policy's parameters and a Wasm module's settings are not checked.",
+		"absent or empty. In a RoutePolicy's backend.tls, or in a guard that controls access, a null is an error instead. "+
+		"A Policy's parameters and a Wasm module's settings are not checked.",
 	"Set a value or remove the field. In a Helm chart, use the function required.")
 
 const noValue, noValueHelp = "the field has no value", "set a value or remove the field"

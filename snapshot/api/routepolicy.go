@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/agnivade/levenshtein"
@@ -26,13 +27,27 @@ func decodeRoutePolicy(r *reader) any {
 		switch path := fieldpath.Member("spec", f.Name); {
 		case f.Value.Kind() == 'n':
 			r.rejectNulls(path, nil)
-		case f.Name == "authorization": // Without the content of "allow:" or "claims:", the guard would admit more requests.
-			var rules any
-			_ = json.Unmarshal(f.Value, &rules) // decodeSpec has read the text.
-			r.rejectNulls(path, rules)
+		case !bytes.Contains(f.Value, []byte("null")):
+		case f.Name == "backend": // Without the content of "tls:", requests would travel in clear text.
+			r.rejectNullsIn(path+".tls", member(f.Value, "tls"))
+		case controlsAccess(f.Name): // Without the content of "audiences:" or "allow:", the guard would admit more requests.
+			r.rejectNullsIn(path, f.Value)
 		}
 	}
 	return spec
+}
+
+// controlsAccess reports whether a field of a RoutePolicy's spec is a guard other than a rate limit.
+func controlsAccess(field string) bool {
+	return slices.Contains(v1alpha1.FieldNames(v1alpha1.ClassGuard), field) && !strings.HasSuffix(field, "RateLimit")
+}
+
+// rejectNullsIn is rejectNulls for JSON text, which is empty for an absent field.
+func (r *reader) rejectNullsIn(path string, text []byte) {
+	var value any
+	if json.Unmarshal(text, &value) == nil {
+		r.rejectNulls(path, value)
+	}
 }
 
 // rejectSpecInMetadata reports a RoutePolicy whose line "spec:" is missing or indented. Unknown fields of the metadata are ignored,

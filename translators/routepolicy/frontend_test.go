@@ -132,7 +132,7 @@ func TestErrorsCloseOnlyWhatTheyCouldGuard(t *testing.T) {
 		{login + "issuer: 'http://127.0.0.1:8001'}", "closed", "oidc.issuer"},
 		{login + "issuer: 'http://id.test', caSecretRef: {name: ca}}", "closed", "oidc.caSecretRef"},
 		{"oidc: {issuer: 'https://id.test', clientSecretRef: {name: s}}", "closed", "oidc.clientSecretRef"},
-		{jwt("issuer: 'https://id.test', caSecretRef: {name: ca}"), "jwt", ""},
+		{jwt("issuer: 'https://id.test', audiences: [a], caSecretRef: {name: ca}"), "jwt", ""},
 		{oidc + "'https://me:hunter2@id.test/a'}", "closed", "oidc.authorizationUrl"},
 		{oidc + "'https://id.test/a', redirectPath: callback}", "closed", "oidc.redirectPath"},
 
@@ -173,7 +173,7 @@ func TestErrorsCloseOnlyWhatTheyCouldGuard(t *testing.T) {
 }
 
 func TestOmittedProviderKeepsItsHeadersReserved(t *testing.T) {
-	f := translate(t, policyObject(t, onMapping+"jwt: {providers: [{remoteJwks: {url: 'http://a'}}, "+
+	f := translate(t, policyObject(t, onMapping+"jwt: {providers: [{audiences: [a], remoteJwks: {url: 'http://a'}}, "+
 		"{remoteJwks: {url: 'http://b'}, audiences: [], claimsToHeaders: [{claim: sub, header: X-User}]}]}"))
 	var reserved []string
 	for _, g := range f.Attachments[0].Policy.Guards {

@@ -32,7 +32,7 @@ func (t *translation) guardsOf(s *v1alpha1.RoutePolicySpec) []guard {
 			t.addGuard(path, ir.Feature{Addresses: &ir.AddressRules{Deny: policyfield.Each(t.Checker, path, s.IPDeny, t.addressRange)}})
 		}},
 		{"restrictedPaths", s.RestrictedPaths != nil, func(path string) { t.restrictedPaths(path, s.RestrictedPaths) }},
-		{"jwt", s.JWT != nil, func(path string) { t.jwt(path, s.JWT, len(s.SkipAuthenticationFrom) > 0) }},
+		{"jwt", s.JWT != nil, func(path string) { t.jwt(path, s) }},
 		{"oidc", s.OIDC != nil, func(path string) { t.oidc(path, s.OIDC) }},
 		{"apiKey", s.APIKey != nil, func(path string) { t.addGuard(path, ir.Feature{APIKey: t.apiKey(path, s.APIKey)}) }},
 		{"basicAuth", s.BasicAuth != nil, func(path string) { t.addGuard(path, ir.Feature{BasicAuth: t.basicAuth(path, s.BasicAuth)}) }},
@@ -129,22 +129,20 @@ func (t *translation) addressRange(path, value string) ir.AddressRange {
 	return ir.AddressRange{Prefix: prefix.Masked().Addr().String(), Bits: uint32(prefix.Bits())}
 }
 
-func (t *translation) jwt(path string, c *v1alpha1.JWT, exemptsClients bool) {
+func (t *translation) jwt(path string, s *v1alpha1.RoutePolicySpec) {
+	c := s.JWT
 	if !t.Require(path+".providers", c.Providers != nil) {
 		return
 	}
-	provider := t.jwtProvider
-	if c.Optional || exemptsClients {
-		provider = t.providerWithOptionalKeys
+	provider := func(path string, p v1alpha1.JWTProvider) ir.JWTProvider {
+		t.checkAudience(path, p, s.Authorization)
+		if c.Optional || len(s.SkipAuthenticationFrom) > 0 {
+			return t.providerWithOptionalKeys(path, p)
+		}
+		return t.jwtProvider(path, p)
 	}
 	jwt := &ir.JWT{Providers: alternatives(t, path+".providers", c.Providers, provider), Optional: c.Optional}
 	t.addGuard(path, ir.Feature{JWT: jwt})
-	for i, p := range c.Providers {
-		if p.Issuer == "" && p.Audiences == nil {
-			t.report(snapshot.Warning, codeAnyToken, index(path+".providers", i),
-				"the provider has no issuer and no audiences, so it accepts every token that its keys have signed", codeAnyToken.Cure)
-		}
-	}
 	if names := claimHeaders(c); len(jwt.Providers) < len(c.Providers) && len(names) > 0 {
 		// The backend trusts the headers of a provider that was left out, so clients must not be able to set them.
 		t.addGuard(path, ir.Feature{ReservedHeaders: &ir.ReservedHeaders{Names: names}})

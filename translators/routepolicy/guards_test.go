@@ -24,9 +24,9 @@ func TestUnusablePartsAreReported(t *testing.T) {
 		jwt(keys + ", issuer: a"):                    "",
 		jwt(keys + ", audiences: [a]"):               "",
 		jwt(keys + ", issuer: a, cacheDuration: 1m"): "060 jwt.providers[0].cacheDuration",
-		jwt("issuer: a, remoteJwks: {url: 'https://[2001:db8::1]:8443/k?p=1'}"):         "",
-		jwt("issuer: a, remoteJwks: {url: 'https://id.test/k#p'}"):                      "060 jwt.providers[0].remoteJwks.url",
-		jwt("issuer: a, remoteJwks: {url: 'https://id.test:99999/k?password=hunter2'}"): "001 jwt.providers[0].remoteJwks.url",
+		jwt("issuer: a, audiences: [a], remoteJwks: {url: 'https://[2001:db8::1]:8443/k?p=1'}"):         "",
+		jwt("issuer: a, audiences: [a], remoteJwks: {url: 'https://id.test/k#p'}"):                      "060 jwt.providers[0].remoteJwks.url",
+		jwt("issuer: a, audiences: [a], remoteJwks: {url: 'https://id.test:99999/k?password=hunter2'}"): "001 jwt.providers[0].remoteJwks.url",
 
 		at("https://id.test/a?prompt=login"):                   "",
 		at("https://id.test/a?scope=email"):                    "060 oidc.authorizationUrl",
@@ -97,7 +97,7 @@ func TestServersHaveTheGlobalSettings(t *testing.T) {
 		"https://[0:0::0:2]":  "static ::2 ",
 	} {
 		for _, spec := range []string{
-			"jwt: {providers: [{issuer: a, remoteJwks: {url: '%s'}}]}", "externalAuth: {http: {url: '%s'}}", "externalAuth: {grpc: {url: '%s'}}",
+			"jwt: {providers: [{issuer: a, audiences: [a], remoteJwks: {url: '%s'}}]}", "externalAuth: {http: {url: '%s'}}", "externalAuth: {grpc: {url: '%s'}}",
 			"oidc: {authorizationUrl: 'https://id.test/a', clientId: c, clientSecretRef: {name: s}, token: {url: '%s'}}",
 		} {
 			f := translate(t, policyObject(t, onMapping+fmt.Sprintf(spec, url)), module, service, loginSecret)

@@ -338,7 +338,7 @@ func TestRoutesThatStayOpenAreReported(t *testing.T) {
 	open := func(route string) string {
 		return "AuthPolicy p: Chancery does not apply this AuthPolicy, so these routes stay open: " + route
 	}
-	const optionalToken = "jwt: {optional: true, providers: [{issuer: 'https://id.test'}]}"
+	const optionalToken = "jwt: {optional: true, providers: [{issuer: 'https://id.test', audiences: [a]}]}"
 	const allowed = "allowedListeners: {namespaces: {from: Same}}"
 	ownClass := withSpec("networking.k8s.io/v1", "IngressClass", "own", "controller: chancery.dev/ingress-controller, parameters: {kind: Parameters, name: p}")
 	expectDiagnostics(t, "CH-ATTACH-022", nil, []diagnosticCase{

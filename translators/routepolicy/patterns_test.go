@@ -21,10 +21,10 @@ func TestPatternsInGuardsAreErrors(t *testing.T) {
 		{auth, "responseHeaders: [x-user.id, x_id]", "externalAuth", ""},
 		{auth, "responseHeaders: ['x-user ']", "externalAuth", "externalAuth.responseHeaders[0]"},
 		{auth, "requestHeaders: ['x-*']", "externalAuth", "externalAuth.requestHeaders[0]"},
-		{jwt, "claimsToHeaders: [{claim: a, header: 'x-(.*)'}]}, {remoteJwks: {url: 'http://b'}", "closed", "jwt.providers[0].claimsToHeaders[0].header"},
+		{jwt, "audiences: [a], claimsToHeaders: [{claim: a, header: 'x-(.*)'}]}, {audiences: [a], remoteJwks: {url: 'http://b'}", "closed", "jwt.providers[0].claimsToHeaders[0].header"},
 		{jwt, "audiences: ['*']", "jwt", "jwt.providers[0].audiences[0]"},
-		{jwt, "requiredClaims: [{name: a, values: ['^admin']}]", "jwt", "jwt.providers[0].requiredClaims[0].values[0]"},
-		{jwt, `requiredClaims: [{name: a, values: ['auth0|1', 'a+b@a.test', 'read:\*']}]`, "jwt", ""},
+		{jwt, "audiences: [a], requiredClaims: [{name: a, values: ['^admin']}]", "jwt", "jwt.providers[0].requiredClaims[0].values[0]"},
+		{jwt, `audiences: [a], requiredClaims: [{name: a, values: ['auth0|1', 'a+b@a.test', 'read:\*']}]`, "jwt", ""},
 		{"localRateLimit: {requests: 1, unit: Second, %s}", "perHeader: 'x-*'", "closed", "localRateLimit.perHeader"},
 	} {
 		f := translate(t, policyObject(t, onMapping+fmt.Sprintf(c.guard, c.fields)))

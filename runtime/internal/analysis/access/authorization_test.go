@@ -12,7 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-const tokensWithMail = "jwt: {providers: [{issuer: a, remoteJwks: {url: 'http://other'}, claimsToHeaders: [{claim: email, header: x-email}]}]}"
+const tokensWithMail = "jwt: {providers: [{issuer: a, audiences: [a], remoteJwks: {url: 'http://other'}, claimsToHeaders: [{claim: email, header: x-email}]}]}"
 
 func diffOfGuards(t *testing.T, before, after string) Report {
 	t.Helper()
@@ -44,7 +44,7 @@ func TestDiffComparesAuthorizationRules(t *testing.T) {
 		{allow(staff), allow(anna), ""},
 		{allow(admins + ", " + owners), allow(either), ""},
 		{deny(either), deny(owners + ", " + admins), ""},
-		{allow(admins), strings.Replace(allow(admins), "issuer: a", "issuer: a, audiences: [shop]", 1), ""},
+		{strings.Replace(allow(admins), "audiences: [a]", "audiences: [a, shop]", 1), allow(admins), ""},
 	} {
 		if report := diffOfGuards(t, c.before, c.after); report.Widens != (c.want != "") || !strings.Contains(report.Text(), c.want) {
 			t.Errorf("%s\nto %s: want %q in:\n%s", c.before, c.after, c.want, report.Text())
@@ -55,7 +55,7 @@ func TestDiffComparesAuthorizationRules(t *testing.T) {
 func TestFurtherIssuerWidensAnAllowRule(t *testing.T) {
 	t.Parallel()
 	site := mapping("admin", "/admin/", "") + guard("Mapping", "admin", tokensWithMail+", authorization: {allow: [{claims: [{name: groups, values: [admins]}]}]}")
-	further := strings.Replace(guard("Mapping", "admin", "jwt: {providers: [{issuer: b, remoteJwks: {url: 'http://web'}}]}"), "{name: admin", "{name: second", 1)
+	further := strings.Replace(guard("Mapping", "admin", "jwt: {providers: [{issuer: b, audiences: [a], remoteJwks: {url: 'http://web'}}]}"), "{name: admin", "{name: second", 1)
 	if report := new(Comparer).Diff(compile(t, site), compile(t, site+further), noTenant); !report.Widens {
 		t.Errorf("a token of the second issuer can now match the rule:\n%s", report.Text())
 	}

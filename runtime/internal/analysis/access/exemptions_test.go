@@ -8,7 +8,7 @@ import (
 func TestDiffComparesRequestsWithoutCredentials(t *testing.T) {
 	t.Parallel()
 	const (
-		providers = "providers: [{issuer: a, remoteJwks: {url: 'http://other'}}]"
+		providers = "providers: [{issuer: a, audiences: [a], remoteJwks: {url: 'http://other'}}]"
 		required  = "jwt: {" + providers + "}"
 		optional  = "jwt: {optional: true, " + providers + "}"
 		skipped   = required + ", skipAuthenticationFrom: [192.0.2.0/24]"

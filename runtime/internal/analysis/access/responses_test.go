@@ -7,7 +7,7 @@ func TestDiffComparesGuardsOfFixedResponses(t *testing.T) {
 	const (
 		page     = "response: {status: 200, body: internal}, "
 		notice   = "response: {status: 503, body: internal}, "
-		login    = "jwt: {providers: [{issuer: a, remoteJwks: {url: 'http://other'}}]}"
+		login    = "jwt: {providers: [{issuer: a, audiences: [a], remoteJwks: {url: 'http://other'}}]}"
 		noSecret = "basicAuth: {secretRef: {name: absent}}"
 		lost     = "is no longer required"
 	)

@@ -64,7 +64,7 @@ func newSite(t testing.TB, httpPort, tlsPort int, issuer string) site {
 		"asked":   routeWith("shop", "asked", `externalAuth: {http: {url: "http://web:80/s3cretPath"}}`),
 		"fixed":   routeWith("shop", "fixed", "response: {status: 200, body: s3cretBody}"),
 		"token":   routeWith("default", "token", fmt.Sprintf(`jwt: {providers: [{issuer: %q, audiences: [a], remoteJwks: {url: "%[1]s/keys"}}]}`, issuer)),
-		"found":   routeWith("default", "found", fmt.Sprintf(`jwt: {providers: [{issuer: %q}]}`, issuer)),
+		"found":   routeWith("default", "found", fmt.Sprintf(`jwt: {providers: [{issuer: %q, audiences: [a]}]}`, issuer)),
 		"login":   routeWith("default", "login", fmt.Sprintf(`oidc: {issuer: %q, clientSecretRef: {name: login}}`, issuer)),
 	}
 }

@@ -64,7 +64,7 @@ func TestGeneratedRoutePolicyHasItsSourcesRights(t *testing.T) {
 		"missing Secret":    {policy("shop/x", appTarget+"apiKey: {secretRef: {name: absent}}"), "", "503", "CH-ATTACH-002"},
 		"denied":            {guarded, deny("RoutePolicy"), "503", "CH-POLICY-040"},
 		"over the limit":    {guarded, tenant(", limits: {RoutePolicy: 0}"), "503", "CH-TENANT-007"},
-		"ungranted server":  {policy("shop/x", appTarget+"jwt: {providers: [{issuer: i, remoteJwks: {url: 'https://keys.test/'}}]}"), tenant(""), "503", "CH-TENANT-006"},
+		"ungranted server":  {policy("shop/x", appTarget+"jwt: {providers: [{issuer: i, audiences: [a], remoteJwks: {url: 'https://keys.test/'}}]}"), tenant(""), "503", "CH-TENANT-006"},
 		"required guard":    {policy("shop/x", appTarget+"skipGuards: [ipDeny]"), policy("platform/p", onGateway), "1 guards", "CH-ATTACH-007"},
 		"optional guard":    {policy("shop/x", appTarget+"skipGuards: [ipDeny]"), policy("platform/p", onGateway+", optionalGuards: [ipDeny]"), "0 guards", ""},
 		"other namespaces":  {policy("shop/x", "targetSelectors: [{namespaceSelector: {}}], "+guard), "", "1 guards", "CH-ATTACH-001"},

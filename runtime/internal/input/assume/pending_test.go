@@ -27,7 +27,7 @@ spec:
   targetRefs: [{group: getambassador.io, kind: Mapping, name: admin}, {group: getambassador.io, kind: Mapping, name: admni}]
   apiKey: {secretRef: {name: sealed}}
   basicAuth: {secretRef: {name: sealed}}
-  jwt: {providers: [{jwksSecretRef: {name: sealed}}, {remoteJwks: {url: "https://id.test", caSecretRef: {name: sealed}}}]}
+  jwt: {providers: [{jwksSecretRef: {name: sealed}}, {audiences: [a], remoteJwks: {url: "https://id.test", caSecretRef: {name: sealed}}}]}
 `))
 	if err == nil {
 		s, err = (&Revision{read: s}).withPlaceholders()
