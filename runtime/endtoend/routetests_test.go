@@ -88,6 +88,9 @@ func (s *predictedSite) sharedTokenPolicies() [][]string {
 		{copying(email), copying(scope), rule},
 		{copying(scope), copying(email), rule},
 		{copying(scope + ", " + email), rule},
+		{copying("{claim: groups, header: x-groups}"), "authorization: {deny: [{headers: [{name: x-groups, values: [guests]}]}]}"},
+		{guard("issuer: a"), "authorization: {deny: [{claims: [{name: roles, values: [banned]}]}]}"},
+		{guard("issuer: a"), "authorization: {deny: [{claims: [{name: example.com/role, values: [banned]}]}]}"},
 	}
 }
 
@@ -138,6 +141,9 @@ func (s *predictedSite) request() (r routetest.Request, kind, path string, heade
 		claims := jwt.MapClaims{"groups": []string{pickOne(s.random, "admins", "staff", "guests")}, "scope": pickOne(s.random, "read", "read write"),
 			"org": map[string]any{"level": pickOne(s.random, 1, 2)}, "email": pickOne(s.random, "ann@a.test", "bob@b.test")}
 		claims["iss"], claims["aud"] = pickOne(s.random, "a", "a", "a", "a", "b"), pickOne(s.random, "shop", "https://shop/", "blog")
+		role := pickOne(s.random, "banned", "reader")
+		claims["roles"] = pickOne[any](s.random, map[string]any{role: map[string]any{}}, map[string]any{role: true}, []string{})
+		claims["example.com/role"] = role
 		token, err := s.provider.Keypair.SignJWT(claims)
 		if err != nil {
 			s.t.Fatal(err)

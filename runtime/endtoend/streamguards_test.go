@@ -29,6 +29,7 @@ func guardedStreams(p *ir.Program) string {
 func TestAddressListsOnStreams(t *testing.T) {
 	t.Parallel()
 	const login, allMarked = "externalAuth: {http: {url: 'http://web'}}", "tcp/a.test=1 tcp/db.test=1 tcp=1 udp=closed"
+	const allListeners = "tcp/*.test=1 tcp/db.test=1 tcp=1"
 	base := markedRoutes(t, "")
 	for name, c := range map[string]struct {
 		metadata, policies, want, diagnostic string
@@ -41,15 +42,17 @@ func TestAddressListsOnStreams(t *testing.T) {
 		"listener":   {policies: policyOn("p", "Gateway/edge/tls", officeOnly), want: "tcp/*.test=1 tcp/db.test=1"},
 		"exemption": {want: "tcp/db.test=1", policies: join(
 			policyOn("p", "Gateway/edge/tls", officeOnly, "optionalGuards: [ipAllow]"), policyOn("q", "TLSRoute/other", "skipGuards: [ipAllow]"))},
-		"UDP listener":         {policies: policyOn("p", "Gateway/edge/udp", officeOnly), want: "udp=closed", diagnostic: "CH-ATTACH-012"},
-		"HTTP guard":           {policies: policyOn("p", "Gateway/edge/tcp TLSRoute/db", login), want: "tcp/db.test=closed tcp=closed", diagnostic: "CH-ATTACH-012"},
-		"invalid list":         {policies: policyOn("p", "TCPRoute/db", "ipDeny: [office]"), want: "tcp=closed", diagnostic: "CH-ATTACH-012"},
-		"unreadable":           {policies: policyOn("p", "TCPRoute/db", "ipAlow: [192.0.2.1]"), want: "tcp=closed"},
-		"rate limit":           {policies: policyOn("p", "Gateway/edge TCPRoute/db Gateway/edge/udp", "localRateLimit: {requests: 1, unit: Second}")},
-		"HTTP listener":        {policies: policyOn("p", "Gateway/edge/http", login)},
-		"Gateway":              {policies: policyOn("p", "Gateway/edge", officeOnly), leftOpen: 4},
-		"Gateway and listener": {policies: policyOn("p", "Gateway/edge Gateway/edge/tcp", officeOnly), want: "tcp=1", leftOpen: 3},
-		"closed by a foreign guard": {want: "tcp=closed", leftOpen: 3, policies: join(
+		"UDP listener":            {policies: policyOn("p", "Gateway/edge/udp", officeOnly), want: "udp=closed", diagnostic: "CH-ATTACH-012"},
+		"HTTP guard":              {policies: policyOn("p", "Gateway/edge/tcp TLSRoute/db", login), want: "tcp/db.test=closed tcp=closed", diagnostic: "CH-ATTACH-012"},
+		"invalid list":            {policies: policyOn("p", "TCPRoute/db", "ipDeny: [office]"), want: "tcp=closed", diagnostic: "CH-ATTACH-012"},
+		"unreadable":              {policies: policyOn("p", "TCPRoute/db", "ipAlow: [192.0.2.1]"), want: "tcp=closed"},
+		"rate limit":              {policies: policyOn("p", "Gateway/edge TCPRoute/db Gateway/edge/udp", "localRateLimit: {requests: 1, unit: Second}")},
+		"HTTP listener":           {policies: policyOn("p", "Gateway/edge/http", login)},
+		"Gateway":                 {policies: policyOn("p", "Gateway/edge", officeOnly), want: allListeners, leftOpen: 1},
+		"Gateway's ipDeny":        {policies: policyOn("p", "Gateway/edge", "ipDeny: [192.0.2.7]"), leftOpen: 4},
+		"Gateway's invalid list":  {policies: policyOn("p", "Gateway/edge", "ipAllow: [office]"), want: strings.ReplaceAll(allListeners, "1", "closed"), leftOpen: 1},
+		"Gateway and listener":    {policies: policyOn("p", "Gateway/edge Gateway/edge/tcp", officeOnly), want: allListeners, leftOpen: 1},
+		"closed by a foreign guard": {want: "tcp/*.test=1 tcp/db.test=1 tcp=closed", leftOpen: 1, policies: join(
 			policyOn("p", "Gateway/edge", officeOnly), securityPolicy("app/f", "targetRefs: [{kind: TCPRoute, name: db}]", "authorization: {defaultAction: Deny}"))},
 		"replaced foreign guard": {want: "tcp=1", policies: join(
 			policyOn("p", "TCPRoute/db", officeOnly), securityPolicy("app/f", "targetRefs: [{kind: TCPRoute, name: db}]", "authorization: {defaultAction: Deny}"))},

@@ -228,7 +228,7 @@ func (e *Emitter) routeGuards(r *ir.Route, list []*cachedFeature) (set *guards.S
 			report(r.Features[i], f, snapshot.Warning, "apply it to every client")
 		}
 		if f := set.CheckAuthBody(&c.Feature); len(f) > 0 {
-			report(r.Features[i], f, snapshot.Warning, "can forward a body that the server has seen only in part")
+			report(r.Features[i], f, snapshot.Warning, "limit the body of every client")
 		}
 	}
 	if e.older(guards.FeatureChainMinor) {

@@ -112,6 +112,15 @@ func ClaimPath(name string) []string {
 	return keys
 }
 
+// DeniedClaimPaths returns the claims that a deny rule reads for a name: the nested one, and the one with the dots in its key.
+func DeniedClaimPaths(name string) [][]string {
+	nested := ClaimPath(name)
+	if len(nested) == 1 || strings.Contains(name, `\.`) {
+		return [][]string{nested}
+	}
+	return [][]string{nested, {name}}
+}
+
 // TokenProviders returns the providers whose tokens a JWT or OIDC guard verifies. f may be nil.
 func (f *Feature) TokenProviders() []JWTProvider {
 	switch {

@@ -11,8 +11,7 @@ import (
 )
 
 var codeSplitClaim = snapshot.Notice.Code("CH-ATTACH-503", "Name of a claim is split at a dot",
-	"A rule of authorization names a claim such as example.com/role. A dot selects a nested claim, so the rule does not match a single claim with that name. "+
-		"A deny rule would then reject no request.",
+	"An allow rule of authorization names a claim such as example.com/role. A dot selects a nested claim, so the rule does not match a single claim with that name.",
 	"Write a backslash before each dot that is part of the name.")
 
 // authorization leaves out an invalid allow rule, which admits fewer requests. Any error in a deny rule makes the guard invalid.
@@ -77,7 +76,7 @@ func (r ruleReader) claim(path, name string) string {
 	}
 	keys := ir.ClaimPath(name)
 	splitsDomain := len(keys) > 1 && strings.Contains(name, "/") && !strings.Contains(name, `\.`)
-	if splitsDomain {
+	if splitsDomain && !r.denies { // A deny rule reads both claims.
 		r.report(snapshot.Warning, codeSplitClaim, path, fmt.Sprintf("%q selects a claim inside the object %q", name, keys[0]),
 			"for a single claim with that name, write "+strings.ReplaceAll(name, ".", `\.`))
 	}

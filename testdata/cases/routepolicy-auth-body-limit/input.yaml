@@ -1,4 +1,4 @@
-# A body above maxBodyBytes gets 413. That limit cannot spare listed clients, so their route gets a warning unless it has a bodyLimit.
+# A body above maxBodyBytes gets 413. That limit spares the clients of skipAuthenticationFrom, and a bodyLimit does not.
 {apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {name: chancery}, spec: {controllerName: chancery.dev/gateway-controller}}
 ---
 apiVersion: gateway.networking.k8s.io/v1

@@ -11,7 +11,7 @@
 ---
 {apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: ca-without-discovery, namespace: shop}, spec: {targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: web, sectionName: ca}], jwt: {providers: [{issuer: a, jwks: '{"keys": [{"kty": "OKP", "crv": "Ed25519", "x": "cmVwbGFjZSB0aGlzIHdpdGggYSBwdWJsaWMga2V5ISE"}]}', caSecretRef: {name: ca}}]}}}
 ---
-{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: claim-split-at-dot, namespace: shop}, spec: {targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: web, sectionName: claim}], jwt: {providers: [{issuer: a, jwks: '{"keys": [{"kty": "OKP", "crv": "Ed25519", "x": "cmVwbGFjZSB0aGlzIHdpdGggYSBwdWJsaWMga2V5ISE"}]}'}]}, authorization: {deny: [{claims: [{name: example.com/role, values: [guest]}]}]}}}
+{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: claim-split-at-dot, namespace: shop}, spec: {targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: web, sectionName: claim}], jwt: {providers: [{issuer: a, jwks: '{"keys": [{"kty": "OKP", "crv": "Ed25519", "x": "cmVwbGFjZSB0aGlzIHdpdGggYSBwdWJsaWMga2V5ISE"}]}'}]}, authorization: {allow: [{claims: [{name: example.com/role, values: [guest]}]}]}}}
 ---
 {apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: skip-without-login, namespace: shop}, spec: {targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: web, sectionName: skip}], ipAllow: [192.0.2.0/24], skipAuthenticationFrom: [10.0.0.0/8]}}
 ---

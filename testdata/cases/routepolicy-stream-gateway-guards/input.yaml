@@ -1,4 +1,4 @@
-# The guards of a whole Gateway do not cover its TCP routes. Each route gets a warning, unless it has an allow list or a list of that policy.
+# The ipDeny of a whole Gateway does not cover its TCP routes. Each route gets a warning, unless it has an allow list or a list of that policy.
 {apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {name: chancery}, spec: {controllerName: chancery.dev/gateway-controller}}
 ---
 apiVersion: gateway.networking.k8s.io/v1

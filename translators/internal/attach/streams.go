@@ -5,12 +5,15 @@ import (
 	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators/internal/targets"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 var codeOpenStream = snapshot.Notice.Code("CH-ATTACH-015", "A Gateway's guards do not cover a TCP, TLS or UDP route",
-	"A RoutePolicy on a whole Gateway or ListenerSet applies only to its HTTP and HTTPS listeners. The named route accepts clients without its guards.",
+	"A RoutePolicy on a whole Gateway or ListenerSet applies only its ipAllow to TCP and TLS listeners, and nothing to UDP listeners. "+
+		"The named route accepts clients without the other guards. ipDeny is left out, because each edit of the list would end all connections.",
 	"Target the TCP or TLS route, or its listener, with ipAllow or ipDeny. If the route is public, name the HTTP listeners in sectionName.")
 
 // guardStreams adds the policies' IP lists and settings to the TCP chains of a listener, and records the chains whose guards cannot be applied.
@@ -36,20 +39,51 @@ func (p *pass) listenerLayers(c *ir.FilterChain) []layer {
 	return slices.Clip(p.appendLayers(nil, c.Origins[0], c.TCP.Listener, levelListener))
 }
 
+// gatewayAllowLists returns the ipAllow of each policy on the whole Gateway or ListenerSet of a TCP chain, without its other fields.
+func (p *pass) gatewayAllowLists(port *ir.Listener, c *ir.FilterChain) (layers []layer) {
+	if c.TCP.Listener == "" || port.UDP {
+		return nil
+	}
+	for _, l := range p.serverLayers(nil, c.Origins[0], "", ownLevels) {
+		if !coversStreams(l) {
+			continue
+		}
+		lists := slices.DeleteFunc(slices.Clone(l.Guards), func(g ir.PolicyGuard) bool { return g.Name != "ipAllow" })
+		l.RoutePolicy = &ir.RoutePolicy{Origin: l.Origin, Guards: lists, Skip: l.Skip}
+		l.Closed = len(lists) == 0 || l.HasUnusableGuard() // An error in another guard does not affect these connections.
+		layers = append(layers, l)
+	}
+	return layers
+}
+
+// coversStreams reports whether a policy has an ipAllow, also if it is rejected and has no guards left. The translation of another
+// gateway's policy names the TCP listeners itself.
+func coversStreams(l layer) bool {
+	if api.IsForeignPolicy(l.Origin.Root().GroupKind()) {
+		return false
+	}
+	spec, isPolicy := l.Origin.Spec.(*v1alpha1.RoutePolicySpec)
+	if !isPolicy {
+		return false
+	}
+	namedLists, _ := api.AllowListsOf(l.Origin)
+	return spec.IPAllow != nil || namedLists != ""
+}
+
 func (p *pass) guardStream(l *ir.Listener, c *ir.FilterChain) *ir.FilterChain {
-	ofListener := slices.Clip(slices.Concat(p.parentAnnotations(c), p.listenerLayers(c)))
+	inherited := slices.Concat(p.parentAnnotations(c), p.gatewayAllowLists(l, c), p.listenerLayers(c))
 	var lists []*ir.Feature
 	// Weighted TCPMappings share a chain, and a client can reconnect until it reaches any of them.
 	for _, route := range c.RouteOrigins(l) {
 		if route.Kind == "Ingress" {
 			continue // A later stage ends the TLS passthrough of a guarded Ingress.
 		}
-		own, ok := p.addressLists(route, ofListener, l.UDP)
+		own, ok := p.addressLists(route, slices.Clip(inherited), l.UDP)
 		if !ok {
 			p.result.ClosedChains = append(p.result.ClosedChains, c)
 			return c
 		}
-		p.reportOpenStream(c, route, own)
+		p.reportOpenStream(c, route, own, l.UDP)
 		lists = append(lists, own...)
 	}
 	c = p.withStreamSettings(l, c)
@@ -98,7 +132,7 @@ func (p *pass) addressLists(route snapshot.Ref, inherited []layer, udp bool) (li
 func (p *pass) reportStream(route snapshot.Ref, l layer, severity snapshot.Severity, effect string) {
 	l.target = route
 	exists := l.Origin.Spec != nil
-	refers := l.level == levelListener || l.inTargetRefs()
+	refers := slices.Contains(ownLevels[:], l.level) || l.inTargetRefs()
 	if o := p.get(route); o != nil && exists && refers {
 		policy := targets.ReportedRef(l.Origin)
 		d := o.About(severity, targets.CodeStream, "", policy.String()+" "+effect, targets.CodeStream.Cure)
@@ -107,23 +141,35 @@ func (p *pass) reportStream(route snapshot.Ref, l layer, severity snapshot.Sever
 	}
 }
 
-// reportOpenStream warns about each guarding policy of the whole Gateway or ListenerSet, unless the route has an allow list or
-// a list of that policy.
-func (p *pass) reportOpenStream(c *ir.FilterChain, route snapshot.Ref, lists []*ir.Feature) {
+// reportOpenStream warns about each policy of the whole Gateway or ListenerSet with a guard that the route lacks, unless the route or
+// its listener has an allow list or a list of that policy.
+func (p *pass) reportOpenStream(c *ir.FilterChain, route snapshot.Ref, lists []*ir.Feature, udp bool) {
 	if c.TCP.Listener == "" {
 		return
 	}
-	for _, l := range p.serverLayers(nil, c.Origins[0], "", ownLevels) {
+	layers := p.serverLayers(nil, c.Origins[0], "", ownLevels)
+	isInherited := func(f *ir.Feature) bool {
+		return slices.ContainsFunc(layers, func(l layer) bool { return slices.Contains(f.Origins, l.Origin.Ref) })
+	}
+	isOtherGuard := func(g ir.PolicyGuard) bool { return g.Name != "ipAllow" && g.Feature.ControlsAccess() }
+	for _, l := range layers {
 		covers := func(f *ir.Feature) bool {
-			return len(f.Addresses.Allow) > 0 || slices.Contains(f.Origins, l.Origin.Ref)
+			if len(f.Addresses.Allow) > 0 {
+				return !isInherited(f)
+			}
+			return slices.Contains(f.Origins, l.Origin.Ref)
 		}
-		if isForeign(l.RoutePolicy) || l.isAnnotation() || !targets.LimitsAccess(l.RoutePolicy) || slices.ContainsFunc(lists, covers) {
+		if isForeign(l.RoutePolicy) || l.isAnnotation() || !targets.LimitsAccess(l.RoutePolicy) {
+			continue
+		}
+		hasOnlyAllowList := !udp && coversStreams(l) && !slices.ContainsFunc(l.Guards, isOtherGuard)
+		if hasOnlyAllowList || slices.ContainsFunc(lists, covers) {
 			continue
 		}
 		if p.isClosedByForeignPolicy(c, route) {
 			return
 		}
-		message := fmt.Sprintf("the guards cover only HTTP and HTTPS listeners, so %s stays open on listener %q of %s", route, c.TCP.Listener, c.Origins[0])
+		message := fmt.Sprintf("only ipAllow covers TCP and TLS listeners, and no guard covers UDP, so %s lacks guards on listener %q of %s", route, c.TCP.Listener, c.Origins[0])
 		p.result.Diagnostics = append(p.result.Diagnostics, l.Origin.About(snapshot.Warning, codeOpenStream, "spec.targetRefs", message, codeOpenStream.Cure))
 	}
 }

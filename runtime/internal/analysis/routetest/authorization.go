@@ -24,9 +24,10 @@ func (c *client) authorization(features []*ir.Feature, withHeaders bool) func(*i
 		if readsHeaders := len(sources.Headers) > 0; readsHeaders != withHeaders {
 			return nil
 		}
-		matches := func(rule ir.AuthorizationRule) bool { return c.matchesRule(rule, sources) }
+		matches := func(rule ir.AuthorizationRule) bool { return c.matchesRule(rule, sources, false) }
+		denies := func(rule ir.AuthorizationRule) bool { return c.matchesRule(rule, sources, true) }
 		rejection := &response{status: http.StatusForbidden, rejectedBy: "authorization"}
-		if i := slices.IndexFunc(f.Authorization.Deny, matches); i >= 0 {
+		if i := slices.IndexFunc(f.Authorization.Deny, denies); i >= 0 {
 			rejection.reason = "the client matches the deny rule " + f.Authorization.Deny[i].String()
 			return rejection
 		}
@@ -64,22 +65,55 @@ func (c *client) checkOneIdentity(features []*ir.Feature) func(*ir.Feature) *res
 	}
 }
 
-func (c *client) matchesRule(rule ir.AuthorizationRule, sources ir.IdentitySources) bool {
+func (c *client) matchesRule(rule ir.AuthorizationRule, sources ir.IdentitySources, denies bool) bool {
 	if len(rule.Addresses) > 0 && !c.isIn(rule.Addresses) {
 		return false
 	}
 	for _, condition := range rule.Headers {
-		if !meets(condition, c.identityHeader(condition.Name, sources.Headers[condition.Name])) {
+		logins := sources.Headers[condition.Name]
+		matchesClaim := denies && c.hasDeniedClaimInHeader(condition, logins)
+		if !matchesClaim && !meets(condition, c.identityHeader(condition.Name, logins)) {
 			return false
 		}
 	}
 	hasAllClaims := func(p ir.JWTProvider) bool {
 		return !slices.ContainsFunc(rule.Claims, func(condition ir.IdentityCondition) bool {
+			if denies {
+				return !c.hasDeniedClaim(&p, condition.Name, condition)
+			}
 			values, _ := c.claim(&p, condition.Name)
 			return !meets(condition, values)
 		})
 	}
 	return len(rule.Claims) == 0 || slices.ContainsFunc(c.acceptingProviders(sources.Tokens), hasAllClaims)
+}
+
+// hasDeniedClaim reports whether a claim meets the condition of a deny rule, under a reading of its name or by a key of an object.
+func (c *client) hasDeniedClaim(p *ir.JWTProvider, name string, condition ir.IdentityCondition) bool {
+	return slices.ContainsFunc(ir.DeniedClaimPaths(name), func(keys []string) bool {
+		if len(keys) == 1 {
+			name = strings.ReplaceAll(keys[0], ".", `\.`)
+		}
+		object, _ := c.claimValue(p, name).(map[string]any)
+		isKey := func(value string) bool {
+			_, isPresent := object[value]
+			return isPresent
+		}
+		values, _ := c.claim(p, name)
+		return meets(condition, values) || slices.ContainsFunc(condition.Values, isKey)
+	})
+}
+
+// hasDeniedClaimInHeader is hasDeniedClaim for the claims that the logins copy to the condition's header.
+func (c *client) hasDeniedClaimInHeader(condition ir.IdentityCondition, logins []*ir.Feature) bool {
+	for _, p := range c.acceptingProviders(logins) {
+		for _, h := range p.ClaimsToHeaders {
+			if strings.EqualFold(h.Header, condition.Name) && c.hasDeniedClaim(&p, h.Claim, condition) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // meets reports whether one of the values satisfies the condition.

@@ -94,7 +94,18 @@ func (r Rejected) withheldSpec(p policyParts) *v1alpha1.RoutePolicySpec {
 	if wasGuard || p.mayHaveGuard() {
 		spec.IPDeny = []string{"0.0.0.0/0", "::/0"} // The targets of a withheld policy with any guard get status 503.
 	}
+	hadAllowList := wasGuard && mayHaveAllowList(decodeJSON(r.Previous.Raw))
+	if hadAllowList || mayHaveAllowList(p.body) {
+		spec.IPAllow = []string{"0.0.0.0/32"} // Only this guard also closes the TCP and TLS listeners of a Gateway.
+	}
 	return spec
+}
+
+// mayHaveAllowList reports whether a policy names address lists, or has a field that resembles ipAllow.
+func mayHaveAllowList(body map[string]any) bool {
+	names := fieldNames(string(encodeJSON(withoutHarmlessParts(body))))
+	isAllowList := func(name string) bool { return resembles(name, "ipAllow") && name != "allow" } // "allow" is a field of authorization.
+	return namesLists(body["metadata"]) || slices.ContainsFunc(names, isAllowList)
 }
 
 // mayHaveGuard reports whether any part of the policy, broken or not, could restrict access. If a policy has only timeouts and

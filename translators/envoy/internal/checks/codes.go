@@ -87,11 +87,10 @@ var (
 		"Envoy does not encode % in a client secret. With clientAuthentication: Basic, or before Envoy 1.40, it does not encode + either. "+
 			"A provider that decodes the secret, as OAuth 2.0 requires, then rejects it.",
 		"Use a secret without these characters, or write them as %2B and %25 in the Secret.")
-	CodeUnseenBody = snapshot.Notice.Code("CH-ENVOY-033", "An auth server can miss the end of a body",
-		"A body above externalAuth.maxBodyBytes normally gets 413. With skipAuthenticationFrom, that limit would also affect the listed "+
-			"clients, so Chancery leaves it to Envoy's ext_authz filter. That filter misses up to one frame of HTTP/2, and any body that an "+
-			"earlier filter has buffered. The server then gets only the start of the body, and the backend gets all of it.",
-		"Add a bodyLimit of that size, which applies to every client, or remove skipAuthenticationFrom.")
+	CodeUnseenBody = snapshot.Notice.Code("CH-ENVOY-033", "An auth server's body limit applies to exempt clients",
+		"A body above externalAuth.maxBodyBytes gets 413, so that the server sees every body whole. Before Envoy 1.40, that limit "+
+			"cannot depend on the client, so it also applies to the clients of skipAuthenticationFrom.",
+		"Upgrade Envoy, raise maxBodyBytes, or give those clients a route without the guard.")
 	CodeIdentityMatch = snapshot.Notice.Code("CH-ENVOY-501", "Route reads a header that Envoy cannot see yet, or has removed",
 		"Envoy chooses the route before a guard removes the client's value of an identity header and sets its own. The match therefore tests "+
 			"the value that the client sends, so any client can choose the route. A hash chooses among weighted backends at the same moment. "+

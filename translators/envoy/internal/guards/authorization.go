@@ -50,16 +50,18 @@ type verifiedToken struct {
 	provider string
 	// accepted is the condition that the request has such a token.
 	accepted *configv3.Principal
+	// headers are the claims that the provider copies to headers.
+	headers []ir.ClaimHeader
 }
 
 func translateAuthorization(b *featureBuilder, c *ir.Authorization) {
 	b.ID = ShortHash(b.ID, b.Identity.Key())
 	var conditions []*configv3.Principal
 	if len(c.Deny) > 0 {
-		conditions = append(conditions, build.Not(b.anyRule(c.Deny)))
+		conditions = append(conditions, build.Not(b.anyRule(c.Deny, true)))
 	}
 	if len(c.Allow) > 0 {
-		conditions = append(conditions, b.anyRule(c.Allow))
+		conditions = append(conditions, b.anyRule(c.Allow, false))
 	}
 	if len(conditions) == 0 {
 		b.invalid("", "at least one rule is required")
@@ -76,15 +78,19 @@ func translateAuthorization(b *featureBuilder, c *ir.Authorization) {
 	b.add(orderAuthorization, build.AllowOnly(build.AllOf(conditions))).condition = build.AllOf(conditions)
 }
 
-func (b *featureBuilder) anyRule(rules []ir.AuthorizationRule) *configv3.Principal {
+func (b *featureBuilder) anyRule(rules []ir.AuthorizationRule, denies bool) *configv3.Principal {
 	var matches []*configv3.Principal
 	for _, rule := range rules {
 		var conditions []*configv3.Principal
 		if len(rule.Claims) > 0 {
-			conditions = append(conditions, b.hasClaims(rule.Claims))
+			conditions = append(conditions, b.hasClaims(rule.Claims, denies))
 		}
 		for _, header := range rule.Headers {
-			conditions = append(conditions, b.hasHeader(header))
+			condition := b.hasHeader(header)
+			if denies {
+				condition = b.orClaimsOfHeader(condition, header)
+			}
+			conditions = append(conditions, condition)
 		}
 		if len(rule.Addresses) > 0 {
 			b.claimValues += len(rule.Addresses)
@@ -99,7 +105,7 @@ func (b *featureBuilder) anyRule(rules []ir.AuthorizationRule) *configv3.Princip
 }
 
 // hasClaims is the condition that one trusted token has all the claims.
-func (b *featureBuilder) hasClaims(claims []ir.IdentityCondition) *configv3.Principal {
+func (b *featureBuilder) hasClaims(claims []ir.IdentityCondition, denies bool) *configv3.Principal {
 	var either []*configv3.Principal
 	for _, guard := range b.Identity.Tokens {
 		for _, token := range guard.tokens {
@@ -107,10 +113,47 @@ func (b *featureBuilder) hasClaims(claims []ir.IdentityCondition) *configv3.Prin
 			for _, claim := range claims {
 				b.checkCondition(claim)
 				b.claimValues += len(claim.Values) + len(claim.Suffixes)
-				conditions = append(conditions, hasClaim(token.provider, claim.Name, claimMatcher(claim.Values, claim.Suffixes)))
+				if denies {
+					conditions = append(conditions, hasDeniedClaim(token.provider, claim.Name, claim))
+				} else {
+					conditions = append(conditions, hasClaim(token.provider, claim.Name, claimMatcher(claim.Values, claim.Suffixes)))
+				}
 			}
 			either = append(either, build.AllOf(conditions))
 		}
+	}
+	return build.AnyOf(either)
+}
+
+// hasDeniedClaim is the condition of a deny rule on a claim, under each reading of its name. An object matches by its keys, because
+// Envoy's matchers cannot tell other objects from an empty list.
+func hasDeniedClaim(provider, name string, c ir.IdentityCondition) *configv3.Principal {
+	var either []*configv3.Principal
+	for _, keys := range ir.DeniedClaimPaths(name) {
+		path := append([]string{provider}, keys...)
+		either = append(either, build.HasMetadata(jwtMetadata, path, claimMatcher(c.Values, c.Suffixes)))
+		for _, value := range c.Values {
+			either = append(either, build.HasMetadata(jwtMetadata, append(slices.Clip(path), value), build.AnyValue))
+		}
+	}
+	return build.AnyOf(either)
+}
+
+// orClaimsOfHeader extends a deny rule's condition on a header to the claims that are copied to it. Envoy writes a list or an
+// object in base64, which no value would match.
+func (b *featureBuilder) orClaimsOfHeader(condition *configv3.Principal, c ir.IdentityCondition) *configv3.Principal {
+	either := []*configv3.Principal{condition}
+	for _, guard := range b.Identity.Headers[c.Name] {
+		for _, token := range guard.tokens {
+			for _, h := range token.headers {
+				if strings.EqualFold(h.Header, c.Name) {
+					either = append(either, build.AllOf([]*configv3.Principal{token.accepted, hasDeniedClaim(token.provider, h.Claim, c)}))
+				}
+			}
+		}
+	}
+	if len(either) == 1 {
+		return condition
 	}
 	return build.AnyOf(either)
 }

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"math"
 	"net/http"
+	"slices"
 	"sync"
 
 	xdsmatcherv3 "github.com/cncf/xds/go/xds/type/matcher/v3"
@@ -51,28 +52,53 @@ func (s *Set) limitBody(limit uint64) {
 	}
 }
 
-// impliedLimit returns the body limit that the feature's auth server needs, or 0. The ext_authz filter does not count the data that ends
-// a request: the last frame of HTTP/2, or a whole body that an earlier filter has held. A limit cannot spare the clients of a skip list.
-func (x *Feature) impliedLimit() uint64 {
-	if x.skip.id != "" {
-		return 0
-	}
-	return x.authBody
+// checkedLimit is a body limit that spares the clients of a skip list.
+type checkedLimit struct {
+	list  string
+	bytes uint64
 }
 
-// CheckAuthBody reports if the routes of the set accept a larger body than the feature's auth server receives.
+// implyLimit adds the body limit that the feature's auth server needs. The ext_authz filter does not count the data that ends a
+// request: the last frame of HTTP/2, or a whole body that an earlier filter has held.
+func (b *setBuilder) implyLimit(x *Feature) {
+	if x.authBody > 0 && x.skip.inHeader {
+		b.checkedLimits = append(b.checkedLimits, checkedLimit{x.skip.id, x.authBody})
+		return
+	}
+	b.limitBody(x.authBody)
+}
+
+// CheckAuthBody reports if the feature's body limit also applies to the clients that skip its auth server.
 func (s *Set) CheckAuthBody(x *Feature) (f checks.Errors) {
-	isLimited := s.bodyLimit > 0 && s.bodyLimit <= x.authBody
-	if x.authBody > 0 && !isLimited {
-		f.Add(checks.CodeUnseenBody, "", "with skipAuthenticationFrom, maxBodyBytes needs a bodyLimit.maxBytes of at most %d", x.authBody)
+	limitsListed := x.skip.id != "" && !x.skip.inHeader
+	if limitsListed && x.authBody > 0 && x.authBody == s.bodyLimit {
+		f.Add(checks.CodeUnseenBody, "", "only Envoy 1.%d can exempt the clients of skipAuthenticationFrom from maxBodyBytes", FeatureChainMinor)
 	}
 	return f
+}
+
+// setCheckedLimits is setBodyLimit for a set with checkedLimits. A client gets the lowest limit that applies to it.
+func (b *setBuilder) setCheckedLimits() {
+	var action *xdsmatcherv3.Matcher_OnMatch
+	if b.bodyLimit > 0 {
+		action = limitAction(b.bodyLimit, b.buffersBody)
+	}
+	slices.SortStableFunc(b.checkedLimits, func(x, y checkedLimit) int { return cmp.Compare(y.bytes, x.bytes) })
+	for _, limit := range b.checkedLimits {
+		if b.bodyLimit > 0 && b.bodyLimit <= limit.bytes {
+			continue
+		}
+		// With a condition on metadata, the matcher of a route takes no action at all.
+		isListed := build.HeaderContains(skipListsHeader, limit.list)
+		action = build.FirstMatch(limitAction(limit.bytes, b.buffersBody), build.When(isListed, cmp.Or(action, build.Skip())))
+	}
+	b.Own[bodyFilter] = build.Pack(&matchingv3.ExtensionWithMatcherPerRoute{XdsMatcher: exceptUpgrades(action)})
 }
 
 // AuthServiceFilters are the names of the filters of AuthServiceLimit.
 var AuthServiceFilters = []string{"chancery.auth_body", "chancery.auth_length"}
 
-// AuthServiceLimit returns the filters that enforce the AuthService's body limit, for the reason given at impliedLimit. They work on
+// AuthServiceLimit returns the filters that enforce the AuthService's body limit, for the reason given at implyLimit. They work on
 // every Envoy, and precede the ext_authz filter, which would buffer the body anyway.
 func AuthServiceLimit(limit uint32, f *checks.Errors) []*hcmv3.HttpFilter {
 	buffer := build.WithMatcher(&bufferv3.Buffer{MaxRequestBytes: wrapperspb.UInt32(limit)}, exceptUpgrades(nil))
@@ -120,14 +146,15 @@ func limitAction(limit uint64, buffers bool) *xdsmatcherv3.Matcher_OnMatch {
 	return build.MatchAction(&compositev3.ExecuteFilterAction{FilterChain: &compositev3.FilterChainConfiguration{TypedConfig: chain}})
 }
 
-// streamingBodyLimit returns the limit in a setting for Envoy 1.40, or 0.
+// streamingBodyLimit returns the lowest limit in a setting for Envoy 1.40, or 0.
 func streamingBodyLimit(setting *anypb.Any) (limit uint64) {
 	if setting == nil {
 		return 0
 	}
 	w := wire.Walker{Do: func(m proto.Message, _ bool) {
 		if m, ok := m.(*bodyv3.BodySizeLimit); ok {
-			limit = m.MaxRequestBytes.GetValue()
+			found := m.MaxRequestBytes.GetValue()
+			limit = min(cmp.Or(limit, found), found)
 		}
 	}}
 	w.Walk(setting.ProtoReflect(), false)

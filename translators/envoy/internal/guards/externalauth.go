@@ -60,6 +60,9 @@ func translateExternalAuth(b *featureBuilder, c *ir.ExternalAuth) {
 		config.FilterEnabledMetadata = b.skip.otherClients()
 		x := b.add(orderExternalAuth, config)
 		b.authBody = uint64(c.Body.Limit())
+		if b.authBody > 0 && b.skip.id != "" && !b.Older {
+			b.readSkipListsHeader()
+		}
 		if len(c.Context) > 0 {
 			x.routeConfig = b.Errs.Pack("context", build.ExtAuthzRoute(&ir.ExtAuthzRoute{Context: c.Context}))
 		}

@@ -45,8 +45,9 @@ type Set struct {
 	HidesBeforeLimits bool
 	// OnlyBodyLimit is set if all features are body limits. The limit is then a shared setting.
 	OnlyBodyLimit bool
-	// bodyLimit is the lowest limit, including those that auth servers imply, or 0.
-	bodyLimit uint64
+	// bodyLimit is the lowest limit for all clients, including those that auth servers imply, or 0.
+	bodyLimit     uint64
+	checkedLimits []checkedLimit
 }
 
 // NeedsNewerEnvoy reports whether the set has a filter of the feature in a place where the Envoy cannot build it.
@@ -106,7 +107,7 @@ func NewSet(key string, features []*Feature, older, upgrades bool, f *checks.Err
 	var filters []ownedFilter
 	var hidden, claimHeaders []string
 	for _, feature := range features {
-		b.limitBody(feature.impliedLimit())
+		b.implyLimit(feature)
 		hidden = append(hidden, feature.hiddenHeaders...)
 		claimHeaders = append(claimHeaders, feature.claimHeaders...)
 		for _, x := range feature.filters {
@@ -134,6 +135,8 @@ func NewSet(key string, features []*Feature, older, upgrades bool, f *checks.Err
 	b.OnlyBodyLimit = !slices.ContainsFunc(features, func(x *Feature) bool { return !x.LimitsBody() })
 	if b.OnlyBodyLimit {
 		setBodyLimit(b.shared, b.bodyLimit, b.buffersBody, older)
+	} else if len(b.checkedLimits) > 0 {
+		b.setCheckedLimits()
 	} else if b.bodyLimit > 0 {
 		setBodyLimit(b.Own, b.bodyLimit, b.buffersBody, older)
 	}

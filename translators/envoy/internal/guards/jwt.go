@@ -99,7 +99,7 @@ func requireJWT(b *featureBuilder, c *ir.JWT, guardID string) (claims []*configv
 			// The guard itself rejects its only token without these claims, so the rules that read the token need not repeat the list.
 			accepted = conditions[0]
 		}
-		b.tokens = append(b.tokens, verifiedToken{provider: name, accepted: accepted})
+		b.tokens = append(b.tokens, verifiedToken{provider: name, accepted: accepted, headers: p.ClaimsToHeaders})
 	}
 	// Envoy stops at the first provider that verifies a token. If the token lacks that one's claims, a later one may accept it.
 	var choices []*jwtv3.JwtRequirement

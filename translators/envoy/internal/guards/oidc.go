@@ -153,9 +153,7 @@ func withDiscoveredURLs(c ir.OIDC) *ir.OIDC {
 
 // skipLogin returns the matcher for the clients of the login's skip list.
 func skipLogin(b *featureBuilder) *routev3.HeaderMatcher {
-	b.skip.inHeader = true
-	b.identityHeaders = append(b.identityHeaders, skipListsHeader)
-	b.hideHeaders(skipListsHeader)
+	b.readSkipListsHeader()
 	// oidcScript records nothing for a request that has skipped the login, so the header alone admits no client.
 	b.evidence = append(b.evidence, build.HasMetadata(oidcMetadata, []string{b.ID}, build.AnyValue))
 	return &routev3.HeaderMatcher{Name: skipListsHeader, HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{StringMatch: build.Containing(b.skip.id)}}

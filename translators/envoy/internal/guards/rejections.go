@@ -1,6 +1,7 @@
 package guards
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -34,7 +35,7 @@ func RejectionKeys(c *Feature, set *Set) (keys []string) {
 	} else if len(c.claims) > 0 {
 		keys = append(keys, rbacDetails(claimPolicy(c)))
 	}
-	if limit := c.impliedLimit(); limit > 0 && limit == set.bodyLimit {
+	if c.authBody > 0 && c.authBody <= cmp.Or(set.bodyLimit, c.authBody) {
 		keys = append(keys, bodyRejections...)
 	}
 	for _, x := range c.filters {

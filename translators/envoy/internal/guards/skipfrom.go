@@ -24,7 +24,7 @@ import (
 const (
 	// skipListsKey is the key of the RBAC filter's metadata that holds the ids of the client's lists.
 	skipListsKey = "shadow_effective_policy_id"
-	// skipListsHeader repeats that value for the oauth2 filter, which can match only headers. oidc.lua reads it too.
+	// skipListsHeader repeats that value for the oauth2 filter and the body limit, which can match only headers. oidc.lua reads it too.
 	skipListsHeader = "x-chancery-skip"
 	// maxSkipLists bounds the different lists of a route, because each combination needs a rule and a JWT filter.
 	maxSkipLists = 3
@@ -62,6 +62,13 @@ func (b *featureBuilder) setSkipList(f *ir.Feature) {
 	}
 	b.skip = skipList{id: skipListID(f), clients: build.AnyOf(principals(f.SkipFrom, &b.Errs))}
 	b.ID = ShortHash(b.ID, b.skip.id)
+}
+
+// readSkipListsHeader makes the routes of the feature replace a client's skipListsHeader, and hide it from the backend.
+func (b *featureBuilder) readSkipListsHeader() {
+	b.skip.inHeader = true
+	b.identityHeaders = append(b.identityHeaders, skipListsHeader)
+	b.hideHeaders(skipListsHeader)
 }
 
 // applySkipList exempts the list's clients from the conditions and filters that the translator has added.
