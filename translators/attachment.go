@@ -27,7 +27,6 @@ func (c *Compiler) attachPolicies(x *compilation) {
 	x.linked.Diagnostics = append(slices.Clip(x.linked.Diagnostics), r.Diagnostics...)
 	c.reportHiddenAddresses(x)
 	x.report(openRedirects(x.Admitted, x.linked.Program))
-	x.report(ignoredTLSPolicies(x.Admitted, x.linked.Program, x.linked.Requests))
 }
 
 func (c *Compiler) guardWasmRoutes(x *compilation) {
@@ -46,6 +45,7 @@ func (c *Compiler) separateSessions(x *compilation) {
 
 func (c *Compiler) redirectFirst(x *compilation) {
 	x.update(c.attachments.RedirectFirst(x.Program))
+	x.update(c.attachments.RequireHTTPS(x.Admitted, x.Program))
 }
 
 func (c *Compiler) encodeQueries(x *compilation) {

@@ -151,7 +151,7 @@ func TestTLSUsesTheExternalName(t *testing.T) {
 	}
 }
 
-func TestClearTextDespiteBackendTLSPolicyIsReported(t *testing.T) {
+func TestBackendTLSPolicyCoversEveryAPI(t *testing.T) {
 	t.Parallel()
 	policy := func(section string) string {
 		return manifestOf("Service", "web", "ports: [{name: web, port: 80}, {name: admin, port: 81}]") + manifestOf("BackendTLSPolicy", "tls",
@@ -162,20 +162,31 @@ func TestClearTextDespiteBackendTLSPolicyIsReported(t *testing.T) {
 			policyManifest("p", "HTTPRoute/r", "externalAuth: {http: {url: '"+url+"'}}")
 	}
 	byDNS := clearListener + manifestOf("Mapping", "r", "hostname: '*', prefix: /, service: web")
-	for _, c := range []struct{ input, section, want string }{
-		{byDNS, "", "Mapping/r"},
-		{byDNS, ", sectionName: admin", ""},
-		{byDNS, ", sectionName: '80'", "Mapping/r"},
-		{byDNS + policyManifest("p", "Mapping/r", "backend: {tls: {}}"), "", ""},
-		{routesToWeb["Mapping"], ", sectionName: web", "Mapping/r"},
-		{routesToWeb["Mapping"], ", sectionName: admin", ""},
-		{routesToWeb["Ingress"], "", "Ingress/r"},
-		{routesToWeb["HTTPRoute"], "", ""},
-		{guarded("http://web"), "", "RoutePolicy/p"},
-		{guarded("https://web:80"), "", ""},
+	for _, c := range []struct {
+		input, section string
+		verified       bool
+		warned         string
+	}{
+		{byDNS, "", true, ""},
+		{byDNS, ", sectionName: admin", false, ""},
+		{byDNS, ", sectionName: '80'", false, "Mapping/r"},
+		{byDNS + policyManifest("p", "Mapping/r", "backend: {tls: {insecureSkipVerify: true}}"), "", true, ""},
+		{routesToWeb["Mapping"], ", sectionName: web", true, ""},
+		{routesToWeb["Mapping"], ", sectionName: admin", false, ""},
+		{routesToWeb["Ingress"], "", true, ""},
+		{routesToWeb["HTTPRoute"], "", true, ""},
+		{guarded("http://web"), "", true, ""},
+		{guarded("https://web:80"), "", false, ""},
 	} {
-		if _, r := newScenario(t, c.input).edit(policy(c.section)); reported(r, "CH-CLUSTER-701") != c.want {
-			t.Errorf("%s%s: got %v, want a warning for %q", c.input, c.section, r.Diagnostics, c.want)
+		_, r := newScenario(t, c.input).edit(policy(c.section))
+		for _, cluster := range r.Program.Clusters {
+			verified := cluster.TLS != nil && slices.Equal(cluster.TLS.VerifySAN, []string{"web.test"})
+			if cluster.Service == "web" && verified != c.verified {
+				t.Errorf("%s%s: %s has the TLS settings %+v", c.input, c.section, cluster.Name, cluster.TLS)
+			}
+		}
+		if reported(r, "CH-CLUSTER-701") != c.warned {
+			t.Errorf("%s%s: got %v, want a warning for %q", c.input, c.section, r.Diagnostics, c.warned)
 		}
 	}
 	_, r := newScenario(t, routesToWeb["HTTPRoute"]).edit(policy(", sectionName: '80'"))

@@ -38,6 +38,7 @@ type policyAttacher interface {
 	GuardModuleRoutes(*snapshot.Snapshot, *ir.Program) *ir.Program
 	GuardOverlaps(*snapshot.Snapshot, *ir.Program) (*ir.Program, []snapshot.Diagnostic)
 	RedirectFirst(*ir.Program) (*ir.Program, []snapshot.Diagnostic)
+	RequireHTTPS(*snapshot.Snapshot, *ir.Program) (*ir.Program, []snapshot.Diagnostic)
 	MatchEncodedQueries(*snapshot.Snapshot, *ir.Program) (*ir.Program, []snapshot.Diagnostic)
 	DropWrittenQueries(*ir.Program) *ir.Program
 	CheckSharedHosts(*snapshot.Snapshot, *ir.Program) []snapshot.Diagnostic

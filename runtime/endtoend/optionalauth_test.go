@@ -239,7 +239,6 @@ func TestIneffectiveExemptionsAndBackendSettingsAreReported(t *testing.T) {
 		{with("externalAuth: {http: {url: 'http://auth'}, contextExtensions: {a: b}}"), "CH-ATTACH-001 spec.externalAuth.contextExtensions"},
 		{with("backend: {httpVersion: Negotiated}"), "CH-ATTACH-050"},
 		{with("backend: {slowStart: 1m}", "loadBalancer: {type: Maglev, header: x-id}"), "CH-ATTACH-050"},
-		{join(object("Mapping", "own", "hostname: a.test, prefix: /own, service: 'https://web'"), policyOn("p", "Mapping/own", "backend: {tls: {}}")), "CH-ATTACH-050"},
 	} {
 		plane := newControlPlane(t, "", nil)
 		plane.serve(base.with("policies", c.documents).load(t))

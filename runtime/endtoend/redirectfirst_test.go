@@ -32,7 +32,7 @@ func TestRedirectToHTTPSComesBeforeCredentials(t *testing.T) {
 		object("Host", "ingress", "hostname: ingress.test, tlsSecret: {name: tls}"),
 		ingress("ingress", "rules: [{host: ingress.test, http: {paths: ["+toService("/", "Prefix", "web", "number: 80")+"]}}]"),
 		ingress("plain", "tls: [{hosts: [plain.test], secretName: tls}], rules: [{host: plain.test, http: {paths: ["+toService("/", "Prefix", "web", "number: 80")+"]}}]"),
-		v1Object("HTTPRoute", "redirects", "parentRefs: [{name: edge}], rules: ["+redirect("/", "scheme: https")+", "+redirect("/clear", "hostname: other.test")+", "+
+		v1Object("HTTPRoute", "redirects", "parentRefs: [{name: edge, sectionName: http}, {name: edge, sectionName: https}], rules: ["+redirect("/", "scheme: https")+", "+redirect("/clear", "hostname: other.test")+", "+
 			redirect("/moved", "scheme: https, path: {type: ReplacePrefixMatch, replacePrefixMatch: /new}")+", "+
 			redirect("/link", "scheme: https, hostname: files.test, path: {type: ReplaceFullPath, replaceFullPath: /secret}")+", {matches: [{path: {value: /app}}], "+toWeb+"}]"),
 		v1Object("HTTPRoute", "office", "parentRefs: [{name: edge}], rules: ["+redirect("/office", "scheme: https")+"]"),
@@ -58,8 +58,8 @@ func TestRedirectToHTTPSComesBeforeCredentials(t *testing.T) {
 		}
 	}
 	check()
-	if g.diagnosticMessage("CH-ATTACH-040", "HTTPRoute/redirects") == "" || g.diagnosticMessage("CH-ATTACH-040", "Ingress/plain") == "" || g.diagnosticMessage("CH-ATTACH-040", "Ingress/ingress") != "" {
-		t.Errorf("only the link and the Ingress without a Host must be reported: %+v", overview(t, g).Diagnostics)
+	if g.diagnosticMessage("CH-ATTACH-040", "HTTPRoute/redirects") == "" || g.diagnosticMessage("CH-ATTACH-040", "Ingress/plain") != "" {
+		t.Errorf("only the link must be reported: %+v", overview(t, g).Diagnostics)
 	}
 
 	t.Log("The AuthService in place of the policy.")

@@ -154,6 +154,7 @@ func decodeNode(i abi.Item, original node, origins []ir.Origin, kept bool) (node
 			default:
 				r.Origins, r.Rule, r.Split, r.Policies = old.Origins, old.Rule, old.Split, old.Policies
 				r.Defaults = old.Defaults
+				r.ClearText = old.ClearText
 				r.Sources = old.Sources
 				r.RestoreReason(old)
 				wasmroutes.RestoreMarks(r, old)

@@ -108,6 +108,7 @@ func (l *translation) extAuthz(spec *api.AuthServiceSpec, all []*snapshot.Object
 	}
 	c, svc := l.gatewayServiceCluster(upstream{
 		service: spec.AuthService, field: "auth_service", tls: spec.TLS, grpc: out.GRPC, statsName: spec.StatsName, breakers: spec.CircuitBreakers,
+		followsTLSPolicy: true,
 	})
 	if c == nil {
 		l.report(snapshot.Error, codeAuthClosed, "", "the AuthService cannot be used: requests on routes without bypass_auth get status 500", "")

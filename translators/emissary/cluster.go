@@ -48,6 +48,8 @@ type upstream struct {
 	autoHostRewrite bool
 	// ofGuard marks a server that a guard calls. A guard has no field for IP families, so it also uses IPv6 if there is no IPv4.
 	ofGuard bool
+	// followsTLSPolicy applies the BackendTLSPolicy of the Service, unless tls names a TLSContext.
+	followsTLSPolicy bool
 }
 
 // at returns the path of the field that holds the service.
@@ -62,7 +64,8 @@ func (u *upstream) at() string {
 const defaultConnectTimeout = 3000
 
 // cluster builds a cluster and adds it to the fragments, with the secrets and endpoint requests that it needs. It also
-// returns the load balancer's hash policies and the parsed service. The cluster is nil if the object is invalid.
+// returns the load balancer's hash policies and the parsed service. The cluster is nil if the object is invalid, or
+// the BackendTLSPolicy of its Service is unusable.
 func (l *translation) cluster(u upstream) (*ir.Cluster, []ir.HashPolicy, service) {
 	at := u.at()
 	svc, err := parseService(u.service)
@@ -122,12 +125,20 @@ func (l *translation) cluster(u upstream) (*ir.Cluster, []ir.HashPolicy, service
 	if tls != nil && u.trust != nil {
 		l.verify(c, u.trust)
 	}
+	usable := true
+	hasOwnTLS := u.tls != "" || tls != nil && u.trust != nil
+	if u.followsTLSPolicy && !hasOwnTLS {
+		usable = l.applyTLSPolicy(c, svc.port, at)
+	}
+	if !hasOwnTLS && c.TLS != nil && c.TLS.Validation == "" {
+		l.report(snapshot.Info, codeClusterUnverified, at, "https:// without a TLSContext: the server's certificate is not verified", "name a TLSContext with ca_secret in tls")
+	}
 	hash := l.balance(c, u, kind, svc)
 	l.healthChecks(c, u.healthChecks)
 	if u.outliers != "" {
 		l.outlierDetection(c, u.outliers)
 	}
-	if l.failed {
+	if l.failed || !usable {
 		return nil, nil, svc
 	}
 	c.StatName = statName(u.statsName, written)

@@ -85,6 +85,8 @@ type FrontEnd struct {
 	reading  sync.Mutex // makes concurrent translations share one settings value
 	pairs    tlssecret.Cache
 	self     *snapshot.Object
+	// tlsPolicies is nil without the front end of Gateway API.
+	tlsPolicies TLSPolicies
 }
 
 // New returns the front end of one installation.

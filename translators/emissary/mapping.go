@@ -40,6 +40,9 @@ func (l *translation) mapping(spec *api.MappingSpec) {
 	} else if !hasDirectResponse {
 		l.warnUnusedRedirectFields(spec)
 		r.Forward = l.forward(r, spec)
+		if len(r.Forward.Clusters) == 0 && !l.failed {
+			l.closeWithoutBackend(r, spec)
+		}
 	}
 	l.headerChanges(r, spec)
 	if spec.CORS != nil {
@@ -86,7 +89,7 @@ func (l *translation) forward(r *ir.Route, spec *api.MappingSpec) *ir.Forward {
 		ipv4: spec.EnableIPv4, ipv6: spec.EnableIPv6, connect: spec.ConnectTimeout, idle: spec.ClusterIdleTimeout,
 		lifetime: spec.ClusterMaxConnectionLifetime, breakers: spec.CircuitBreakers, keepalive: spec.KeepAlive,
 		balancer: spec.LoadBalancer, healthChecks: spec.HealthChecks, outliers: spec.OutlierDetection,
-		autoHostRewrite: spec.AutoHostRewrite != nil && *spec.AutoHostRewrite,
+		autoHostRewrite: spec.AutoHostRewrite != nil && *spec.AutoHostRewrite, followsTLSPolicy: true,
 	})
 	f := &ir.Forward{
 		HostRewrite:       spec.HostRewrite,

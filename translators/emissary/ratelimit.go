@@ -44,7 +44,9 @@ func (l *translation) rateLimit(spec *api.RateLimitServiceSpec) *ir.RateLimit {
 		ResourceExhausted: spec.GRPC != nil && spec.GRPC.UseResourceExhaustedCode,
 	}
 	l.requireV3(spec.ProtocolVersion)
-	if c, server := l.gatewayServiceCluster(upstream{service: spec.Service, tls: spec.TLS, grpc: true, statsName: spec.StatsName, trust: l.trustOf("rateLimitServer")}); c != nil {
+	to := upstream{service: spec.Service, tls: spec.TLS, grpc: true, statsName: spec.StatsName, trust: l.trustOf("rateLimitServer")}
+	to.followsTLSPolicy = true
+	if c, server := l.gatewayServiceCluster(to); c != nil {
 		out.Cluster, out.Authority = c.Name, l.authorityOf(server)
 		return out
 	}

@@ -17,7 +17,8 @@ func (f *FrontEnd) CheckControlPort(o *snapshot.Object, path string, c *ir.Clust
 }
 
 // Server builds the cluster for a server that a guard of the object calls, as for the service of a Mapping. target has the server's
-// address and protocol. The result has one cluster, and the request for its endpoints if it needs one.
+// address and protocol. The result has one cluster, and the request for its endpoints if it needs one. An error
+// among its diagnostics means that the guard cannot be applied.
 func (f *FrontEnd) Server(o *snapshot.Object, target *ir.Cluster, v *snapshot.View) *ir.Fragments {
 	l := &translation{f: f, o: o, v: v, set: f.module(v), out: &ir.Fragments{}}
 	svc := service{host: target.Host, port: target.Port, ip: target.Discovery == ir.DiscoveryStatic}
@@ -32,11 +33,14 @@ func (f *FrontEnd) Server(o *snapshot.Object, target *ir.Cluster, v *snapshot.Vi
 		}
 	}
 	l.discover(c, upstream{ofGuard: true}, kind, svc)
+	if c.TLS == nil {
+		l.applyTLSPolicy(c, svc.port, "")
+	}
 	// The name differs between namespaces, so that they cannot trip each other's circuit breakers.
 	c.StatName = "guard_" + string(clustername.AppendMangled(nil, o.Namespace)) + "__" + statName("", svc)
 	c.Name = ClusterName(c)
 	c.RaiseRetryLimit() // This follows the name, so that the cluster keeps the name that earlier releases gave it.
-	return &ir.Fragments{Clusters: []*ir.Cluster{c}, EndpointSets: l.out.EndpointSets}
+	return &ir.Fragments{Clusters: []*ir.Cluster{c}, EndpointSets: l.out.EndpointSets, Secrets: l.out.Secrets, Diagnostics: l.out.Diagnostics}
 }
 
 // GuardDNSFamily returns the ir.Cluster.DNSFamily that Server gives to a DNS name.

@@ -85,7 +85,8 @@ const serviceResolver = "kubernetes-service"
 func (l *translation) gatewayServiceCluster(u upstream) (*ir.Cluster, service) {
 	u.gatewayWide, u.resolver = true, serviceResolver
 	c, _, svc := l.cluster(u)
-	if l.failed {
+	if c == nil {
+		l.failed = true
 		l.out.Clusters, l.out.Secrets, l.out.EndpointSets = nil, nil, nil
 		return nil, svc
 	}

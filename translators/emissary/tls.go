@@ -306,7 +306,6 @@ func (l *translation) upstreamTLS(u upstream, scheme string) *ir.UpstreamTLS {
 		if scheme != "https" {
 			return nil
 		}
-		l.report(snapshot.Info, codeClusterUnverified, u.at(), "https:// without a TLSContext: the server's certificate is not verified", "name a TLSContext with ca_secret in tls")
 		return &ir.UpstreamTLS{SNI: u.hostRewrite}
 	}
 	o, spec, err := l.findContext(u.tls)

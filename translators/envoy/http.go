@@ -80,6 +80,9 @@ func httpManager(c *ir.HTTPChain, quic bool, timeouts ClientTimeouts, slots *sco
 	if c.ForwardedPort != 0 {
 		filters.ForwardHostAndPort(m, c, f)
 	}
+	if c.KeepsClaimedProto {
+		filters.MutateEarly(m, []*rulesv3.HeaderMutation{build.SetHeader(ir.ClaimedProtoHeader, "%REQ(x-forwarded-proto)%")}, f)
+	}
 	if c.HealthPath != "" {
 		m.HttpFilters = slices.Insert(m.HttpFilters, 0, healthFilter(c.HealthPath, f))
 	}

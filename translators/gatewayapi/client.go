@@ -264,8 +264,9 @@ func (t *translation) applyClientSettings(g *gatewayPlan, p *listenerPlan, f *ir
 	if c.httpsRedirect && listener.Protocol == gw.HTTPProtocolType && !f.Settings.TLSTerminated {
 		f.RedirectPort = t.httpsPort(g)
 	}
+	f.PublicPort = t.publicPort(g, f.Port)
 	if c.forwardedHeaders {
-		f.Settings.ForwardedPort = t.publicPort(g, f.Port)
+		f.Settings.ForwardedPort = f.PublicPort
 	}
 	f.ServeWithoutSNI = t.object.Ref == g.object.Ref && c.isDefault(listener) // a ListenerSet can repeat the name
 	c.limits.apply(f)

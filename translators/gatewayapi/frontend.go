@@ -58,6 +58,7 @@ func New(f *emissary.FrontEnd, o Options) *FrontEnd {
 	if o.SeparateAdopted && o.Services == nil && !o.Addresses.IsValid() {
 		front.adoptedServices = &Services{}
 	}
+	f.UseTLSPolicies(sharedPolicies{front})
 	return front
 }
 

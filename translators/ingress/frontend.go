@@ -47,6 +47,7 @@ func (f *FrontEnd) LowerWith(o *snapshot.Object, v *snapshot.View, claims Claims
 	l.adoptedFrom = f.adoptedFrom(o, v)
 	l.checkAnnotations()
 	l.checkDefaultScheme()
+	l.readClearText()
 	spec, read := l.read()
 	if !read || l.canary {
 		return l.out
@@ -114,6 +115,9 @@ func hasDefaultClass(v *snapshot.View) bool {
 
 // translation holds the state of one Ingress' translation.
 type translation struct {
+	// clearText is the choice of the annotations.
+	clearText ir.ClearText
+
 	f      *FrontEnd
 	o      *snapshot.Object
 	v      *snapshot.View

@@ -98,6 +98,9 @@ func IsCanary(o *snapshot.Object) bool { return o.GroupKind() == Kind && hasEffe
 func (l *translation) checkAnnotations() {
 	l.canary = hasEffect(l.o, marksCanary)
 	for _, key := range slices.Sorted(maps.Keys(l.o.Annotations)) {
+		if l.appliesClearText(key) {
+			continue
+		}
 		effect := classify(l.o, key)
 		// HAProxy shares nginxLegacyPrefix.
 		isOnlyForHAProxy := effect == ignored && l.adoptedFrom == "" && annotations.Classify(l.o, key, annotations.AnyController).Restricts()

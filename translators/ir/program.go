@@ -133,6 +133,8 @@ type FilterChain struct {
 	TCP   *TCPChain      `json:"tcp,omitempty"`
 	// Origins are the objects that need the filter chain, such as Hosts or TCPMappings.
 	Origins []Origin `json:"origins"`
+	// PublicPort is the port at which clients reach a Gateway's listener. It is 0 for other chains.
+	PublicPort uint32 `json:"-"`
 	// Sources has the client settings of the chain and its listener, and a Host's TLS settings.
 	Sources *Sources `json:"-"`
 }
@@ -202,6 +204,8 @@ type HTTPChain struct {
 	// ForwardedPort, unless it is 0, replaces x-forwarded-port before routing. The request's host then replaces x-forwarded-host.
 	// If a trusted proxy supplies the scheme, guards and backends get that proxy's port instead.
 	ForwardedPort uint32 `json:"forwardedPort,omitempty"`
+	// KeepsClaimedProto copies a request's x-forwarded-proto to ClaimedProtoHeader before Envoy overwrites it.
+	KeepsClaimedProto bool `json:"-"`
 	// HealthPath is a path that gets status 200 on every host before all filters, or 503 while Envoy drains; "" for none.
 	HealthPath string `json:"healthPath,omitempty"`
 	// StripTrailingHostDot routes "example.com." as "example.com".

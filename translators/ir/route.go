@@ -22,6 +22,8 @@ type Route struct {
 	Rule uint32 `json:"-"`
 	// Defaults are added by the back end.
 	Defaults TrafficDefaults `json:"-"`
+	// ClearText is set by the annotations of an Ingress.
+	ClearText ClearText `json:"-"`
 	// Split lists the members of the route's canary group. The linker sets it.
 	Split []Origin `json:"-"`
 	// Policies are the RoutePolicies that apply to the route. If some of them close it, only those are listed.

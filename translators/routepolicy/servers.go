@@ -58,6 +58,10 @@ func (t *translation) connect(urlPath, caPath string, from *v1alpha1.Server, p p
 		t.out.Join(&ir.Fragments{Secrets: []*ir.Secret{feature.SystemCA(target.Origins)}})
 	}
 	needs := t.emissary.Server(t.object, target, t.view)
+	for _, d := range needs.Diagnostics {
+		t.report(d.Severity, d.Code, urlPath, d.Message, d.Help)
+	}
+	needs.Diagnostics = nil
 	t.out.Join(needs)
 	s.Cluster = needs.Clusters[0].Name
 	return s

@@ -27,7 +27,7 @@ type normalizedRequest struct {
 
 // hides reports whether a description must omit the value of a condition, which can be a token.
 func (x *normalizedRequest) hides(m *ir.ValueMatch) bool {
-	isPublic := m.Name == ":method" || m.Name == ir.HostHeader || m.Name == "x-forwarded-proto"
+	isPublic := m.Name == ":method" || m.Name == ir.HostHeader || m.Name == "x-forwarded-proto" || m.Name == ir.ClaimedProtoHeader
 	return x.hidesValues && !isPublic && m.Kind != ir.ValuePresent
 }
 

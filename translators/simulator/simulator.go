@@ -117,6 +117,9 @@ func receive(chain *ir.HTTPChain, l *ir.Listener, r Request) (x *normalizedReque
 	if chain.Label != "" {
 		x.headers[ir.LabelHeader] = []string{chain.Label}
 	}
+	if claimed := x.headers["x-forwarded-proto"]; chain.KeepsClaimedProto && claimed != nil {
+		x.headers[ir.ClaimedProtoHeader] = claimed
+	}
 	if r.Host == "" {
 		return nil, 400, "the request has no Host header"
 	}

@@ -49,7 +49,10 @@ func (in *ingress) configureCluster(c *sdk.Cluster) {
 	switch protocol := strings.ToUpper(in.text("backend-protocol")); protocol {
 	case "":
 	case "HTTP", "GRPC":
-		c.HTTP2, c.TLS = protocol == "GRPC", nil
+		c.HTTP2 = protocol == "GRPC"
+		if c.TLS != nil && c.TLS.Validation == "" { // The annotation overrides appProtocol, but not a BackendTLSPolicy.
+			c.TLS = nil
+		}
 	case "HTTPS", "GRPCS":
 		c.HTTP2, c.TLS = protocol == "GRPCS", cmp.Or(c.TLS, &sdk.UpstreamTLS{})
 		if c.HTTP2 {

@@ -138,6 +138,11 @@ func (t *translation) resolveBackend(c *cluster, needs *ir.Fragments) error {
 	}
 	resolved := f.Clusters[0]
 	c.Cluster, needs.EndpointSets = withAddress(c.Cluster, resolved), f.EndpointSets
+	// Another Service, such as a canary's, has its own BackendTLSPolicy.
+	if b.Service != "" && b.CASecret == "" && resolved.TLS != nil {
+		c.TLS = resolved.TLS
+		needs.Secrets = append(needs.Secrets, f.Secrets...)
+	}
 	c.StatName, c.DNSFamily = resolved.StatName, resolved.DNSFamily
 	c.ConnectTimeoutMillis, c.LoadBalancer = cmp.Or(c.ConnectTimeoutMillis, resolved.ConnectTimeoutMillis), cmp.Or(c.LoadBalancer, resolved.LoadBalancer)
 	return nil

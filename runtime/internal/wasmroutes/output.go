@@ -65,6 +65,7 @@ func (t *translation) apply(in *input, text []byte) error {
 			markCustomFilters(r.Route, f.Route, in.module.Name, mayBeOptional)
 			t.complete(r.Route, f.Route, in.covering(f.Route), clusters)
 			r.Route.Defaults = f.Route.Defaults
+			r.Route.ClearText = f.Route.ClearText
 			if out.Defaults != nil { // A module with its own defaults turns retries off by omitting them.
 				r.Route.Defaults = ir.TrafficDefaults{Backends: f.Route.Defaults.Backends}
 			}
@@ -205,6 +206,10 @@ func (t *translation) complete(r, original *ir.Route, bindings []binding, cluste
 			}
 			target.ForwardAuth = f.ExternalAuth != nil && f.ExternalAuth.ForwardAuth
 			server := t.stage.emissary.Server(t.source, target, t.view)
+			if i := slices.IndexFunc(server.Diagnostics, func(d snapshot.Diagnostic) bool { return d.Severity == snapshot.Error }); i >= 0 {
+				t.fail(bindings, CodeUnresolved, "", server.Diagnostics[i].Message, server.Diagnostics[i].Help)
+				server.Diagnostics = nil
+			}
 			name := server.Clusters[0].Name
 			for _, s := range f.Traits().Services {
 				if s.Cluster == target.Name {

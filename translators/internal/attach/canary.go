@@ -13,12 +13,35 @@ import (
 // those are the layers of its main Mapping. Its guards still come from its own layers, so it does not inherit skipGuards.
 func (p *pass) settingLayers(r *ir.Route, layers, inherited []layer) []layer {
 	main, isCanary := p.mainMapping(r)
-	if !isCanary || p.hasOwnPolicy(r.Origins[0], main) {
+	if !isCanary {
 		return layers
 	}
 	asMain := *r
 	asMain.Origins = []ir.Origin{main}
+	if p.hasOwnPolicy(r.Origins[0], main) {
+		return withMainTLS(r, layers, p.layers(&asMain, inherited))
+	}
 	return p.layers(&asMain, inherited)
+}
+
+// withMainTLS adds the backend.tls of the main Mapping to a canary's layers, unless a policy of the canary alone sets one.
+// Otherwise a policy that only changes a timeout would send a share of the requests in clear text.
+func withMainTLS(r *ir.Route, layers, ofMain []layer) []layer {
+	setsTLS := func(l layer) bool { return l.Settings.TLS != nil && l.hasSettingsFor(r) }
+	setsOwnTLS := func(l layer) bool {
+		return setsTLS(l) && !slices.ContainsFunc(ofMain, func(m layer) bool { return setsTLS(m) && m.RoutePolicy == l.RoutePolicy })
+	}
+	if slices.ContainsFunc(layers, setsOwnTLS) {
+		return layers
+	}
+	for _, l := range slices.Backward(ofMain) {
+		if setsTLS(l) {
+			onlyTLS := &ir.RoutePolicy{Origin: l.Origin}
+			onlyTLS.Settings.TLS = l.Settings.TLS
+			return append(slices.Clip(layers), layer{RoutePolicy: onlyTLS, level: l.level})
+		}
+	}
+	return layers
 }
 
 // mainMapping returns the only Mapping without a weight in the route's canary group, if the route is another Mapping of its

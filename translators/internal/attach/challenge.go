@@ -46,7 +46,9 @@ func (p *pass) isSolverPath(r *ir.Route) bool {
 
 // sameLayer compares two layers. The inherited timeouts of challengeSettings have a new policy in each call.
 func sameLayer(a, b layer) bool {
-	if a.level == levelChallenge && b.level == levelChallenge {
+	// Each pass builds new copies of a policy for a challenge's timeouts and for a canary's backend.tls.
+	isCopy := a.RoutePolicy != b.RoutePolicy && len(a.Guards)+len(b.Guards) == 0
+	if isCopy && a.level == b.level {
 		return a.Origin == b.Origin && a.Settings == b.Settings
 	}
 	return a == b

@@ -54,16 +54,3 @@ func TestRouteNextToAnExemptRedirectKeepsItsAuthentication(t *testing.T) {
 		t.Errorf("the routes have the guards %v and %v", got[0].Features, got[1].Features)
 	}
 }
-
-func TestOnlyTheIngressWithTheTLSHostIsWarnedAboutItsLogin(t *testing.T) {
-	t.Parallel()
-	other := ingressRef
-	other.Name = "other"
-	p := servedBy(nil, clearChain)
-	*firstHost(p) = ir.VirtualHost{Origins: []ir.Origin{ingressRef}, Routes: []*ir.Route{
-		forwarding(ir.PathPrefix, "/other", other).WithFeatures(passwordGuard),
-		forwarding(ir.PathPrefix, "/", ingressRef).WithFeatures(loginWith(nil)),
-	}}
-	_, got := new(Stage).RedirectFirst(p)
-	wantMessages(t, got, "the tls hosts are also served in clear text, where OIDC login at https://id.test/authorize as client shop asks for credentials")
-}

@@ -11,7 +11,7 @@ import (
 )
 
 var codeClearTextLogin = snapshot.Notice.Code("CH-ATTACH-040", "Guard asks for credentials in clear text",
-	"An Ingress serves its tls hosts in clear text too. A redirect to a fixed page of a named host keeps its guards, because the page may be confidential.",
+	"A redirect to a fixed page of a named host keeps its guards, because the page may be confidential.",
 	"Redirect clear text to HTTPS first, with a Host or with a redirect that keeps the path.")
 
 // redirects is the result of RedirectFirst for one virtual host.
@@ -43,7 +43,6 @@ func (s *Stage) RedirectFirst(p *ir.Program) (*ir.Program, []snapshot.Diagnostic
 				}
 				now = shared[key]
 			}
-			now.diagnostics = slices.Concat(now.diagnostics, now.clearTextLogins(t.Host))
 			t.State, t.Routes = now, now.routes
 		}
 		diagnostics = append(diagnostics, t.State.diagnostics...)
@@ -119,30 +118,6 @@ func (x redirects) exempt(last map[*ir.Route]*ir.Route) redirects {
 		return r
 	})
 	return x
-}
-
-// clearTextLogins warns about each Ingress that asks a browser for credentials on the clear-text side of its own tls host. A redirect
-// there would loop behind a proxy that terminates TLS.
-func (x redirects) clearTextLogins(host *ir.VirtualHost) (found []snapshot.Diagnostic) {
-	if !x.clearText || !slices.ContainsFunc(host.Origins, func(o ir.Origin) bool { return o.Kind == "Ingress" }) {
-		return nil
-	}
-	handled := map[ir.Origin]bool{}
-	for _, r := range x.routes {
-		if len(r.Origins) == 0 || handled[r.Origins[0]] {
-			continue
-		}
-		login := slices.IndexFunc(r.Features, func(f *ir.Feature) bool { return f.BasicAuth != nil || f.OIDC != nil })
-		if toHTTPS, _ := redirectTarget(r); toHTTPS {
-			handled[r.Origins[0]] = true
-		} else if login >= 0 && slices.Contains(host.Origins, r.Origins[0]) {
-			handled[r.Origins[0]] = true
-			found = append(found, snapshot.Diagnostic{Severity: snapshot.Warning, Code: codeClearTextLogin, Object: r.Origins[0], Path: "spec.tls",
-				Message: "the tls hosts are also served in clear text, where " + r.Features[login].String() + " asks for credentials",
-				Help:    "add a Host with the same hostname and tlsSecret, which redirects to HTTPS"})
-		}
-	}
-	return found
 }
 
 // redirectTarget describes a redirect action, or a fixed response with a Location header. A link leads to a fixed page of a named

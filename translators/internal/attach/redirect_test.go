@@ -71,29 +71,6 @@ func TestOnlyRedirectsFromClearTextToHTTPSSkipAuthentication(t *testing.T) {
 	}
 }
 
-func TestIngressWithTLSIsWarnedAboutClearText(t *testing.T) {
-	ingress := ir.Origin{Kind: "Ingress", Namespace: "app", Name: "shop"}
-	route := &ir.Route{Forward: &ir.Forward{}, Features: []*ir.Feature{{BasicAuth: &ir.BasicAuth{}}}, Origins: []ir.Origin{ingress}}
-	redirect := &ir.Route{Redirect: &ir.Redirect{HTTPS: true}, Origins: route.Origins}
-	for name, c := range map[string]struct {
-		chain  *ir.FilterChain
-		host   ir.Origin
-		routes []*ir.Route
-		want   int
-	}{
-		"its tls host":     {clearChain, ingress, []*ir.Route{route, route}, 1},
-		"over TLS":         {tlsChain, ingress, []*ir.Route{route}, 0},
-		"a Host":           {clearChain, ir.Origin{Kind: "Host"}, []*ir.Route{route}, 0},
-		"after a redirect": {clearChain, ingress, []*ir.Route{redirect, route}, 0},
-	} {
-		p := servedBy(nil, c.chain)
-		*p.RouteConfigs[0].VirtualHosts[0] = ir.VirtualHost{Origins: []ir.Origin{c.host}, Routes: c.routes}
-		if _, diagnostics := new(Stage).RedirectFirst(p); len(diagnostics) != c.want {
-			t.Errorf("%s: %v, want %d warnings", name, diagnostics, c.want)
-		}
-	}
-}
-
 func TestRedirectKeepsTheGuardsBeforeAuthentication(t *testing.T) {
 	r := guardedRedirect(ir.Redirect{HTTPS: true})
 	r.Filters = ir.RouteFilters{ir.FilterRateLimit: &ir.RateLimitRoute{}}

@@ -51,6 +51,8 @@ type Stage struct {
 	// redirects and chains cache RedirectFirst.
 	redirects ir.Rewriter[redirects]
 	chains    chainFacts
+	// clearHosts caches RequireHTTPS.
+	clearHosts ir.Rewriter[clearHost]
 	// sharedHosts caches CheckSharedHosts.
 	sharedHosts ir.Rewriter[sharedHost]
 	// queries caches MatchEncodedQueries.

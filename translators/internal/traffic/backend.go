@@ -154,16 +154,23 @@ func upstreamTLS(t policyfield.Checker, path string, c *v1alpha1.BackendTLS) *ir
 	return out
 }
 
-// setTLS keeps a backend's own settings, so that a route's author cannot turn off the verification of a BackendTLSPolicy.
+// setTLS adds verification to a backend's own TLS settings, but never removes it: a route's author must not turn off the
+// verification of a BackendTLSPolicy.
 func setTLS(r *Route, c *ir.Cluster, tls *ir.UpstreamTLS) {
-	verifies := tls.Validation != ""
-	if c.TLS != nil {
-		if ownVerifies := c.TLS.Validation != ""; ownVerifies != verifies {
-			r.ineffective("backend.tls", "the backend's own TLS settings take precedence", "change or remove those settings")
-		}
-		return
+	own, service := c.TLS, cmp.Or(c.Host, c.Service+"."+c.Namespace)
+	// Only a BackendTLSPolicy and a custom backend, which can skip verification on purpose, have a source.
+	_, isExplicit := c.Sources.Of("backend.tls")
+	switch verifies := tls.Validation != ""; {
+	case own == nil:
+		c.TLS = TLSFor(tls, cmp.Or(tls.SNI, service))
+	case verifies == (own.Validation != ""):
+	case verifies && !isExplicit:
+		c.TLS = TLSFor(tls, cmp.Or(tls.SNI, own.SNI, service))
+		c.TLS.Certificate = own.Certificate
+		c.TLS.Params = own.Params
+	default:
+		r.ineffective("backend.tls", "the backend's own TLS settings take precedence", "change or remove those settings")
 	}
-	c.TLS = TLSFor(tls, cmp.Or(tls.SNI, c.Host, c.Service+"."+c.Namespace))
 }
 
 // TLSFor returns the settings of backend.tls for the server with a DNS name or an IP address.

@@ -54,7 +54,9 @@ func Removed(old, now *translators.Result, limit int, stop Stopper) (removals []
 		if w.Route != nil {
 			m := w.Route.Match
 			m.Fraction = nil
-			m.Headers = slices.DeleteFunc(slices.Clone(m.Headers), func(h ir.ValueMatch) bool { return h.Name == hostField || h.Name == protoField })
+			m.Headers = slices.DeleteFunc(slices.Clone(m.Headers), func(h ir.ValueMatch) bool {
+				return h.Name == hostField || h.Name == protoField || h.Name == ir.ClaimedProtoHeader
+			})
 			original = matchtext.Describe(&m)
 			r.Match = matchtext.Describe(new(matchtext.HideValues(m)))
 		}

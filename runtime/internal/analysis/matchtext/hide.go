@@ -14,7 +14,7 @@ const Mask = "xxxxx"
 
 // IsPublicHeader reports whether the value of a request header is never a credential.
 func IsPublicHeader(name string) bool {
-	return name == ":method" || name == ir.HostHeader || name == "x-forwarded-proto"
+	return name == ":method" || name == ir.HostHeader || name == "x-forwarded-proto" || name == ir.ClaimedProtoHeader
 }
 
 // HideValues returns a match without the values of its headers and query parameters, which can be credentials.

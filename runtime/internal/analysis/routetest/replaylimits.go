@@ -144,7 +144,7 @@ func (o *observations) lacking(m *ir.Match) (parts []string) {
 		parts = append(parts, "the query")
 	}
 	for _, h := range m.Headers {
-		isSetByEnvoy := h.Name == ir.LabelHeader || h.Name == "x-forwarded-proto" || h.Name == "x-forwarded-for"
+		isSetByEnvoy := slices.Contains([]string{ir.LabelHeader, ir.ClaimedProtoHeader, "x-forwarded-proto", "x-forwarded-for"}, h.Name)
 		if o.lacksHeader[h.Name] && !isSetByEnvoy {
 			parts = listset.Union(parts, "the header "+h.Name)
 		}

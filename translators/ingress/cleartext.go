@@ -1,0 +1,57 @@
+package ingress
+
+import (
+	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/internal/annotations"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+const allowHTTPKey = "kubernetes.io/ingress.allow-http"
+
+var codeOnlyClearText = snapshot.Notice.Code("CH-INGRESS-050", "An Ingress forbids HTTP, but has no tls",
+	"The annotation "+allowHTTPKey+` is "false". Chancery redirects a path only if it also serves that path over HTTPS, so clear text can reach the backend.`,
+	"Add tls. If a load balancer or a Host has the certificate, list the key in the annotation "+annotations.IgnoreKey+".")
+
+// clearTextOf returns the choice that one annotation makes. Controllers use the same names with their own prefixes.
+func clearTextOf(o *snapshot.Object, key string) ir.ClearText {
+	value := strings.TrimSpace(o.Annotations[key])
+	_, name, _ := strings.Cut(key, "/")
+	isOn := enabled(value) // The value of AWS's ssl-redirect is a port.
+	switch {
+	case value == "", annotations.IsIgnored(o, key):
+	case key == allowHTTPKey && isOn:
+		return ir.ClearTextAllowed
+	case key == allowHTTPKey:
+		return ir.ClearTextForbidden
+	case isOn && (name == "ssl-redirect" || name == "force-ssl-redirect"):
+		return ir.ClearTextForbidden
+	case name == "ssl-redirect":
+		return ir.ClearTextAllowed
+	}
+	return 0
+}
+
+// readClearText sets clearText. An annotation that forbids HTTP takes precedence over one that allows it.
+func (l *translation) readClearText() {
+	// The Wasm module has its own redirect, which its settings can turn off for all Ingresses.
+	if l.nginx && l.claims.Annotation != nil {
+		l.clearText = ir.ClearTextAllowed
+	}
+	for key := range l.o.Annotations {
+		choice := clearTextOf(l.o, key)
+		if choice == ir.ClearTextForbidden && l.claims.annotation(l.o, key) {
+			continue
+		}
+		l.clearText = max(l.clearText, choice)
+	}
+	if clearTextOf(l.o, allowHTTPKey) == ir.ClearTextForbidden && len(Spec(l.o).TLS) == 0 {
+		l.warn(codeOnlyClearText, "metadata.annotations."+allowHTTPKey, "the Ingress has no tls, so hosts without a certificate are served in clear text", codeOnlyClearText.Cure)
+	}
+}
+
+// appliesClearText reports whether an annotation has its usual effect. Without tls, no certificate may exist for a redirect.
+func (l *translation) appliesClearText(key string) bool {
+	return clearTextOf(l.o, key) != 0 && len(Spec(l.o).TLS) > 0 && !l.claims.annotation(l.o, key)
+}

@@ -1,0 +1,14 @@
+package ir
+
+// ClearText is the choice of a route's author about plain HTTP. Without one, a route that is also served over HTTPS redirects clear
+// text if it has a password or a login.
+type ClearText uint8
+
+// The choices, from the least to the most strict.
+const (
+	ClearTextAllowed ClearText = iota + 1
+	ClearTextForbidden
+)
+
+// ClaimedProtoHeader holds the client's x-forwarded-proto on a chain with KeepsClaimedProto.
+const ClaimedProtoHeader = "x-chancery-claimed-proto"
