@@ -145,6 +145,9 @@ func copyReleasedState(t *testing.T, release releasedVersion) *releasedState {
 	text, err := os.ReadFile("input.yaml")
 	s.check(err)
 	s.input = regexp.MustCompile(`http://127\.0\.0\.1:\d+`).ReplaceAllString(string(text), server.URL)
+	// This is the change log's upgrade step for a JWT provider without an audience.
+	const tokenPolicy = `"kind": "RoutePolicy", "metadata": {"name": "token",`
+	s.input = strings.Replace(s.input, tokenPolicy, tokenPolicy+` "annotations": {"chancery.dev/any-audience": "true"},`, 1)
 	return s
 }
 

@@ -32,7 +32,7 @@
 ---
 {"apiVersion": "getambassador.io/v3alpha1", "kind": "Mapping", "metadata": {"name": "token", "namespace": "default", "uid": "00000000-0000-4000-8000-000000000020"}, "spec": {"hostname": "*", "prefix": "/token", "service": "example.com", "host_redirect": true}}
 ---
-{"apiVersion": "chancery.dev/v1alpha1", "kind": "RoutePolicy", "metadata": {"name": "token", "namespace": "default", "uid": "00000000-0000-4000-8000-000000000021", "annotations": {"chancery.dev/any-audience": "true"}}, "spec": {"targetRefs": [{"group": "getambassador.io", "kind": "Mapping", "name": "token"}], "jwt": {"providers": [{"issuer": "issuer", "from": [{"query": "jwt"}], "remoteJwks": {"url": "http://127.0.0.2:9/keys"}}]}}}
+{"apiVersion": "chancery.dev/v1alpha1", "kind": "RoutePolicy", "metadata": {"name": "token", "namespace": "default", "uid": "00000000-0000-4000-8000-000000000021"}, "spec": {"targetRefs": [{"group": "getambassador.io", "kind": "Mapping", "name": "token"}], "jwt": {"providers": [{"issuer": "issuer", "from": [{"query": "jwt"}], "remoteJwks": {"url": "http://127.0.0.2:9/keys"}}]}}}
 ---
 {"apiVersion": "example.com/v1", "kind": "App", "metadata": {"name": "app", "namespace": "default", "uid": "00000000-0000-4000-8000-000000000022"}, "spec": {"state": "fine"}}
 ---
