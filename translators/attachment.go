@@ -26,7 +26,6 @@ func (c *Compiler) attachPolicies(x *compilation) {
 	x.Counts.Attached = r.Attached
 	x.linked.Diagnostics = append(slices.Clip(x.linked.Diagnostics), r.Diagnostics...)
 	c.reportHiddenAddresses(x)
-	x.report(openRedirects(x.Admitted, x.linked.Program))
 }
 
 func (c *Compiler) guardWasmRoutes(x *compilation) {
@@ -41,6 +40,10 @@ func (c *Compiler) guardOverlaps(x *compilation) {
 
 func (c *Compiler) separateSessions(x *compilation) {
 	x.Program = c.sessions.Separate(x.Program)
+}
+
+func (c *Compiler) reserveIdentities(x *compilation) {
+	x.Program = c.attachments.ReserveIdentityHeaders(x.Program)
 }
 
 func (c *Compiler) redirectFirst(x *compilation) {

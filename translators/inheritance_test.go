@@ -180,7 +180,8 @@ func (api routeAPI) effect(t *testing.T, own string, policies ...string) string 
 				if err != nil {
 					t.Fatal(err)
 				}
-				return originsField.ReplaceAllString(string(text), "")
+				// Only a route's own CORS policy is exclusive; see the golden case cors-and-the-backend.
+				return originsField.ReplaceAllString(strings.Replace(string(text), `,"exclusive":true`, "", 1), "")
 			}
 		}
 	}

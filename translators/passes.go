@@ -36,6 +36,7 @@ func pipeline() []pass {
 		{"close-unknown-clients", (*Compiler).closeUnknownClients, emitTime},
 		{"ignored-guards", (*Compiler).findIgnoredGuards, emitTime},
 		{"separate-sessions", (*Compiler).separateSessions, emitTime},
+		{"reserve-identities", (*Compiler).reserveIdentities, emitTime},
 		{"redirect-first", (*Compiler).redirectFirst, emitTime},
 		{"discover-urls", (*Compiler).discoverURLs, emitTime},
 		{"encode-queries", (*Compiler).encodeQueries, emitTime},

@@ -37,6 +37,7 @@ type policyAttacher interface {
 	ApplyToUnserved(*snapshot.Snapshot, *ir.Program) *ir.Program
 	GuardModuleRoutes(*snapshot.Snapshot, *ir.Program) *ir.Program
 	GuardOverlaps(*snapshot.Snapshot, *ir.Program) (*ir.Program, []snapshot.Diagnostic)
+	ReserveIdentityHeaders(*ir.Program) *ir.Program
 	RedirectFirst(*ir.Program) (*ir.Program, []snapshot.Diagnostic)
 	RequireHTTPS(*snapshot.Snapshot, *ir.Program) (*ir.Program, []snapshot.Diagnostic)
 	MatchEncodedQueries(*snapshot.Snapshot, *ir.Program) (*ir.Program, []snapshot.Diagnostic)

@@ -69,6 +69,9 @@ func TestAccessDiffFollowsNormalization(t *testing.T) {
 		{"escapedSlashes: UnescapeAndRedirect", "escapedSlashes: Keep", 1, "no longer redirected"},
 		{"escapedSlashes: Reject", "escapedSlashes: UnescapeAndRedirect", 0, "does not widen"},
 		{"headersWithUnderscores: Drop", "", 1, "underscores"},
+		{"keepForwardingHeaders: false", "keepForwardingHeaders: true", 1, "X-Real-IP"},
+		{"keepForwardingHeaders: true", "", 0, "does not widen"},
+		{"removeRequestHeaders: [x-role]", "", 1, "x-role is no longer removed"},
 		{"headersWithUnderscores: Reject", "headersWithUnderscores: Drop", 0, "does not widen"},
 	} {
 		t.Run(c.from, func(t *testing.T) {

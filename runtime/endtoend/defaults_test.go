@@ -103,7 +103,6 @@ func TestDefaultsYieldToEmissaryObjects(t *testing.T) {
 		"team's ConfigMap":   {inNamespace("team", config), "!opentelemetry !127.0.0.0/8 CH-DEFAULTS-002"},
 		"own Listener":       {join(config, clearTextListener(8080)), "opentelemetry !127.0.0.0/8 CH-DEFAULTS-004"},
 		"invalid slashes":    {defaultsMap("", "escapedSlashes: reject, mergeSlashes: 2"), `"rejectEscapedSlashes":true "mergeSlashes":true !CH-DEFAULTS-005`},
-		"open redirect":      {defaultsMap("", "escapedSlashes: UnescapeAndRedirect"), "CH-GATEWAY-042"},
 		"client.yml":         {strings.Replace(config, "client.yaml", "client.yml", 1), "opentelemetry CH-DEFAULTS-003 CH-DEFAULTS-005"},
 		"defaults.yml":       {strings.Replace(config, "defaults.yaml", "defaults.yml", 1), "127.0.0.0/8 CH-DEFAULTS-003 !CH-DEFAULTS-005"},
 		"unreadable":         {strings.Replace(defaultsMap("", ""), `"{}"}`, "{}}", 1), "CH-DEFAULTS-005"},

@@ -36,7 +36,7 @@ func (r *run) finishAttach(p *ir.Program) (*ir.Program, []snapshot.Diagnostic) {
 	r.writes, r.failed = append(r.writes, writes...), r.failed || retry
 	p, restricted := r.attached.RestrictPassthrough(r.attached.Link(p))
 	closedHosts := r.attached.ClosedHosts(p)
-	p, proxied := r.attached.CloseBehindProxy(p)
+	p, proxied := r.attached.CloseBehindProxy(r.attached.KeepForwardingHeaders(p))
 	return p, slices.Concat(restricted, diagnostics, closedHosts, proxied)
 }
 

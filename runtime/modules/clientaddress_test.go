@@ -59,6 +59,11 @@ func TestAddressGuardsCloseBehindAnUntrustedProxy(t *testing.T) {
 			if got, other := destination(r, "/i"), destination(r, "/"); got != c.want || other != "root" {
 				t.Errorf("got %s and %s, want %s and root", got, other, c.want)
 			}
+			// Only the ranges of a default listener are more exact than the module's declaration.
+			protects := r.Program.Listeners[0].Chains[0].HTTP.ProtectForwardingHeaders
+			if want := strings.Contains(c.objects, "trustedProxies"); protects != want {
+				t.Errorf("ProtectForwardingHeaders is %v, want %v", protects, want)
+			}
 			var want []string
 			if c.want == "503" {
 				want = []string{"CH-EXTEND-020"}

@@ -86,7 +86,8 @@ func describeMove(r *translators.Result) string {
 	for name, isSet := range map[string]bool{
 		"proxy": l.ProxyProtocol, "hops": h.TrustedHops > 0, "ranges": h.TrustedProxies.Ranges != "", "idle": h.Settings.IdleTimeoutMillis != nil,
 		"//": h.Settings.MergeSlashes, "307": h.Settings.RedirectEscapedSlashes, "400": h.Settings.RejectEscapedSlashes,
-		"_": h.Settings.HeadersWithUnderscoresAction == "REJECT_REQUEST",
+		"_":     h.Settings.HeadersWithUnderscoresAction == "REJECT_REQUEST",
+		"keeps": !h.ProtectForwardingHeaders, "-" + h.RemoveRequestHeaders: h.RemoveRequestHeaders != "",
 	} {
 		if isSet {
 			settings = append(settings, name)
@@ -146,13 +147,15 @@ func TestEnvoyGatewayGuardsAreAppliedOrClose(t *testing.T) {
 		{"ranges", clients("clientIPDetection: {xForwardedFor: {trustedCIDRs: [10.0.0.0/24]}}"), "[] [// 307 _ ranges] []"},
 		{"invalid range", clients("clientIPDetection: {xForwardedFor: {trustedCIDRs: [0.0.0.0/0]}}, timeout: {http: {idleTimeout: 5s}}"),
 			"[http/office https/office] [// 307 _ idle] [ATTACH-020 GATEWAY-041]"},
-		{"custom header", clients(header), losesAddress},
+		{"custom header", clients(header), "[http/office https/office] [// 307 _ keeps] [ATTACH-020 EXTEND-002]"},
+		{"early removal", clients("headers: {earlyRequestHeaders: {remove: [X-Role, x-a]}}"), "[] [-x-a,x-role // 307 _] []"},
+		{"early removal with an invalid name", clients("headers: {earlyRequestHeaders: {remove: [x-a, ':path']}}"), "[] [-x-a // 307 _] [EXTEND-002]"},
 		{"wrong type", clients("clientIPDetection: x"), losesAddress},
 		{"peer's address", clients("clientIPDetection: {directSourceIP: {}}"), unchanged},
 		{"global address list", clients(header) + global("ip_allow: [{remote: 127.0.0.0/8}]"),
-			"[http/ http/office https/ https/office] [// 307 _] [ATTACH-020 EXTEND-002]"},
+			"[http/ http/office https/ https/office] [// 307 _ keeps] [ATTACH-020 EXTEND-002]"},
 		{"PROXY protocol before HTTP/3", clients("proxyProtocol: {}, http3: {}"), "[] [// 307 _ proxy] [GATEWAY-041]"},
-		{"PROXY protocol without the header", clients("proxyProtocol: {}, " + header), "[http/office https/office] [// 307 _ proxy] [ATTACH-020 EXTEND-002]"},
+		{"PROXY protocol without the header", clients("proxyProtocol: {}, " + header), "[http/office https/office] [// 307 _ keeps proxy] [ATTACH-020 EXTEND-002]"},
 		{"optional PROXY protocol", clients("proxyProtocol: {optional: true}"), "[http/office https/office http:5432/] [// 307 _] [ATTACH-020 EXTEND-002]"},
 		{"one listener", policyFor("ClientTrafficPolicy", "p", "Gateway/edge/https", hops), unchanged},
 		{"one port", policyFor("ClientTrafficPolicy", "p", "Gateway/edge/http", hops+", proxyProtocol: {}"), "[] [// 307 _ hops proxy] []"},
@@ -171,8 +174,8 @@ func TestEnvoyGatewayGuardsAreAppliedOrClose(t *testing.T) {
 		{"address replaced by hand", clients(header+", proxyProtocol: {}") + byHand("proxyProtocol: true"), "[] [proxy] []"},
 		{"unrelated settings by hand", clients(hops) + byHand("mergeSlashes: true"), "[http/office https/office] [//] [ATTACH-020]"},
 		{"paths", clients("path: {disableMergeSlashes: true, escapedSlashesAction: KeepUnchanged}, headers: {withUnderscoresAction: Allow}"), "[] [] []"},
-		{"redirect without merged slashes", clients("path: {disableMergeSlashes: true}"), "[] [307 _] [GATEWAY-042]"},
-		{"redirect by hand", byHand("escapedSlashes: UnescapeAndRedirect"), "[] [307] [GATEWAY-042]"},
+		{"redirect without merged slashes", clients("path: {disableMergeSlashes: true}"), "[] [// 307 _] []"},
+		{"redirect by hand", byHand("escapedSlashes: UnescapeAndRedirect"), "[] [// 307] []"},
 		{"redirect with globally merged slashes", byHand("escapedSlashes: UnescapeAndRedirect") + global("merge_slashes: true"), "[] [// 307] []"},
 		{"stricter Module resource", clients("path: {disableMergeSlashes: true}, headers: {withUnderscoresAction: DropHeader}") +
 			global("merge_slashes: true, reject_requests_with_escaped_slashes: true, headers_with_underscores_action: REJECT_REQUEST"), "[] [// 400 _] []"},

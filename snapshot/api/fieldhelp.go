@@ -25,7 +25,7 @@ var places = []struct {
 		bufferLimitBytes ciphers clientAddressHeader clientValidation defaultListener escapedSlashes forwardClientCertificate
 		forwardedHeaders headersWithUnderscores healthPath http3 httpsRedirect maxRequestHeaders maxRequestHeadersKB
 		maxTLSVersion mergeSlashes minTLSVersion proxyProtocol resetInvalidStreams stripTrailingHostDot tlsTerminatedPorts
-		trustedHops trustedProxies`)},
+		keepForwardingHeaders removeRequestHeaders trustedHops trustedProxies`)},
 	{"defaults.yaml of the ConfigMap chancery-defaults",
 		strings.Fields("accessLog clients envoyHeaders http10 ingressDefaults keepRequestId rateLimitServer serverName tracing")},
 	{"the section clients of defaults.yaml of the ConfigMap chancery-defaults", strings.Fields("maxConnectionDuration maxRequestsPerConnection")},

@@ -1,6 +1,7 @@
 package envoy
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
@@ -32,6 +33,12 @@ func TestForwardedAddressesInOtherForms(t *testing.T) {
 				if got := status(t, port, name, "https://a.test/deny", header); got != want {
 					t.Errorf("%s, %s: %d, want %d", name, client, got, want)
 				}
+			}
+		}
+		for proxies := range 6 {
+			header := "x-forwarded-for: 192.0.2.7:1" + strings.Repeat(", 10.0.0.1:80", proxies)
+			if got := status(t, port, "ranges.test", "https://a.test/deny", header); got != 403 {
+				t.Errorf("behind %d proxies with ports: %d, want 403", proxies, got)
 			}
 		}
 	})

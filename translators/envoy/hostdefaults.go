@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
@@ -52,6 +53,7 @@ func isSubset[T comparable](part, whole []T) bool {
 func haveSameDefaults(a, b *ir.Route) bool {
 	return slices.Equal(a.RequestHeaders.Add, b.RequestHeaders.Add) &&
 		slices.Equal(a.RequestHeaders.Remove, b.RequestHeaders.Remove) &&
+		a.DropUnderscores == b.DropUnderscores &&
 		reflect.DeepEqual(a.Forward.Retry, b.Forward.Retry) &&
 		a.Defaults == b.Defaults && hasDefaultTimeout(a) == hasDefaultTimeout(b)
 }
@@ -109,6 +111,10 @@ func (e *Emitter) hostDefaults(l *routeList) []byte {
 	host := &routev3.VirtualHost{
 		RequestHeadersToAdd:    build.HeadersToAdd("request", model.RequestHeaders.Add, &f),
 		RequestHeadersToRemove: model.RequestHeaders.Remove,
+	}
+	if model.DropUnderscores {
+		enabled := build.Pack(&routev3.FilterConfig{Config: &anypb.Any{}})
+		host.TypedPerFilterConfig = map[string]*anypb.Any{encode.UnderscoresFilter: enabled}
 	}
 	if retry := model.EffectiveForward().Retry; retry != nil {
 		host.RetryPolicy = encode.RetryPolicy(retry, e.zoneRouting, &f)

@@ -72,6 +72,7 @@ func httpManager(c *ir.HTTPChain, quic bool, timeouts ClientTimeouts, slots *sco
 		https := &corev3.SchemeHeaderTransformation_SchemeToOverwrite{SchemeToOverwrite: "https"}
 		m.SchemeHeaderTransformation = &corev3.SchemeHeaderTransformation{Transformation: https}
 	}
+	filters.RemoveEarly(m, c, f)
 	if c.TrustedProxies.Ranges != "" {
 		filters.TrustProxies(m, c, f)
 	} else if entries := filters.ForwardedEntries(c); entries > 0 {

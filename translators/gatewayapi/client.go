@@ -34,6 +34,9 @@ var (
 			"has a validation. If an entry of listeners names a listener that the Gateway lacks, its settings count as "+
 			"invalid on each HTTPS listener without an entry, so that a renamed listener cannot lose its check.",
 		"Correct the error that is reported for the client settings.")
+	_ = snapshot.Notice.Code("CH-GATEWAY-042", "Escaped slashes can redirect to another host",
+		"This code is no longer reported, because escapedSlashes: UnescapeAndRedirect implies mergeSlashes.",
+		"Upgrade Chancery.")
 	codeClientSetup = snapshot.Notice.Code("CH-GATEWAY-040", "A client setting needs further setup",
 		"The setting is applied, but it relies on a Service port or on a check in the backend that Chancery does not "+
 			"manage. For HTTP/3 on the main Service, the chart value service.http3 writes the annotation "+
@@ -57,8 +60,8 @@ type clientSettings struct {
 	httpsRedirect             bool
 	healthPath                string
 	validation                *listenerValidation
-	// These are the written values behind TrustedProxies and Normalization.
-	ranges                       []string
+	// These are the written values behind TrustedProxies, RemoveRequestHeaders and Normalization.
+	ranges, removedHeaders       []string
 	header, slashes, underscores string
 	// portFields and listenerFields are the entries of ports and listeners, until read turns them into complete settings.
 	portFields, listenerFields settingValues

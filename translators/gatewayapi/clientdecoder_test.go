@@ -116,7 +116,8 @@ func TestUnknownClientSettingListsTheSettings(t *testing.T) {
 	var settings clientSettings
 	settings.read(clientFile(`ports: {80: {color: red, ipAllow: []}}`), gatewayWithClients(t))
 	const list = "the settings are bufferLimitBytes, clientAddressHeader, escapedSlashes, forwardedHeaders, headersWithUnderscores, healthPath, idleTimeout, " +
-		"maxRequestHeaders, maxRequestHeadersKB, mergeSlashes, proxyProtocol, resetInvalidStreams, stripTrailingHostDot, trustedHops, trustedProxies"
+		"keepForwardingHeaders, maxRequestHeaders, maxRequestHeadersKB, mergeSlashes, proxyProtocol, removeRequestHeaders, " +
+		"resetInvalidStreams, stripTrailingHostDot, trustedHops, trustedProxies"
 	testenv.Equal(t, "help for a setting of another place", settings.errors[0].help, "ipAllow is a setting in the spec of a RoutePolicy; "+list)
 	testenv.Equal(t, "help", settings.errors[1].help, list)
 }

@@ -7,10 +7,13 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
 	"github.com/chancery-gateway/chancery/translators/internal/ciphers"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/internal/proxies"
 )
 
@@ -56,6 +59,7 @@ func (c *clientSettings) fields() map[string]clientField {
 		"http3":                    {&c.http3, boolean, top | inListener, ""},
 		"httpsRedirect":            {&c.httpsRedirect, boolean, top, "true"},
 		"idleTimeout":              {&c.limits.idleTimeout, "a duration such as 90s", top | inPort, ""},
+		"keepForwardingHeaders":    {&c.KeepForwardingHeaders, boolean, top | inPort, ""},
 		"listeners":                {&c.listenerFields, "a mapping of listener names to settings", inGateway, ""},
 		"maxRequestHeaders":        {&c.limits.headers, count, top | inPort, ""},
 		"maxRequestHeadersKB":      {&c.limits.headersKB, count, top | inPort, ""},
@@ -64,6 +68,7 @@ func (c *clientSettings) fields() map[string]clientField {
 		"minTLSVersion":            {&c.minTLS, versions, top | inListener, cmp.Or(c.maxTLS, "1.3")},
 		"ports":                    {&c.portFields, "a mapping of port numbers to settings", top, ""},
 		"proxyProtocol":            {&c.ProxyProtocol, boolean, top | inPort, ""},
+		"removeRequestHeaders":     {&c.removedHeaders, "a list of header names", top | inPort, ""},
 		"resetInvalidStreams":      {&c.ResetInvalidStreams, boolean, top | inPort, ""},
 		"stripTrailingHostDot":     {&c.StripTrailingHostDot, boolean, top | inPort, ""},
 		"tlsTerminatedPorts":       {&c.tlsTerminatedPorts, "a list of port numbers", top, ""},
@@ -120,9 +125,26 @@ func (c *clientSettings) complete(changed string) (err error) {
 	}
 	c.RejectEscapedSlashes, c.RedirectEscapedSlashes = c.slashes == "Reject", c.slashes == "UnescapeAndRedirect"
 	c.RejectUnderscores, c.DropUnderscores = c.underscores == "Reject", c.underscores == "Drop"
+	c.RemoveRequestHeaders = joinHeaderNames(c.removedHeaders)
 	c.Limits = c.limits.key()
 	c.TrustedProxies, err = proxies.Parse(c.ranges, c.header)
-	return cmp.Or(err, c.limits.check(), c.checkProtocols(), c.validation.checkNames())
+	return cmp.Or(err, c.limits.check(), c.checkProtocols(), c.checkRemovedHeaders(), c.validation.checkNames())
+}
+
+// joinHeaderNames returns the same text for lists that differ only in order or case, so that the Gateways of a port agree.
+func joinHeaderNames(list []string) string {
+	names := strings.Split(strings.ToLower(strings.Join(list, ",")), ",")
+	slices.Sort(names)
+	return strings.Join(slices.Compact(names), ",")
+}
+
+func (c *clientSettings) checkRemovedHeaders() error {
+	for _, name := range c.removedHeaders {
+		if err := cmp.Or(httptext.CheckHeaderName(name), allowlist.CheckLiteralHeader(name)); err != nil {
+			return fmt.Errorf("removeRequestHeaders: %w", err)
+		}
+	}
+	return nil
 }
 
 func (c *clientSettings) checkProtocols() error {

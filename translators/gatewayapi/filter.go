@@ -227,7 +227,7 @@ func (t *translation) mirror(gateway *snapshot.Object, path string, f *gw.HTTPRe
 
 // cors translates a CORS filter.
 func (t *translation) cors(path string, f *gw.HTTPCORSFilter) *ir.CORS {
-	out := &ir.CORS{Credentials: f.AllowCredentials, MaxAge: "5", KeepPreflights: true} // the age is the specification's default
+	out := &ir.CORS{Credentials: f.AllowCredentials, MaxAge: "5", KeepPreflights: true, Exclusive: true} // the age is the specification's default
 	if f.MaxAge > 0 {
 		out.MaxAge = fmt.Sprint(f.MaxAge)
 	}

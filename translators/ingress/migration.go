@@ -23,8 +23,6 @@ func (f *FrontEnd) isNginxClass(name string, v *snapshot.View) bool {
 
 // nginxDifferences affect every Ingress, so the migration report has each of them once. docs/reference/ingress-nginx.md lists them too.
 var nginxDifferences = []struct{ message, help string }{
-	{"request headers with underscores reach the backend, which may read X_User as X-User; nginx drops them",
-		"set headersWithUnderscores: Drop in client.yaml of the ConfigMap chancery-defaults"},
 	{"repeated slashes and %2F are matched as written, and dot segments are removed from the path that the backend receives; nginx matches the decoded path and forwards the original",
 		"mergeSlashes in client.yaml of the ConfigMap chancery-defaults merges slashes for both"},
 	{"an ImplementationSpecific path takes precedence over an equal Prefix path", "remove one of the two"},

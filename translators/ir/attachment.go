@@ -36,6 +36,8 @@ type RoutePolicy struct {
 	// Closed makes the targeted routes respond with 503. If some of Guards are Unusable, it spares the routes that skip all of those.
 	Closed bool
 	Guards []PolicyGuard
+	// Unapplied are the guards of a policy that closes all its routes, as far as they could be read.
+	Unapplied []PolicyGuard
 	// Skip names the optional guards of wider policies to leave out.
 	Skip     []string
 	Settings TrafficSettings

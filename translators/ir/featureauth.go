@@ -274,7 +274,7 @@ func FramingHeaders() []string {
 	return []string{"content-length", "content-type", "content-encoding", "transfer-encoding", "connection", "upgrade"}
 }
 
-// ReservedHeaders removes the client's values of identity headers on a route that is exempt from the guard that sets them.
+// ReservedHeaders removes the client's values of identity headers on a route without the guard that sets them.
 type ReservedHeaders struct {
 	Names []string `json:"names"`
 }

@@ -21,6 +21,7 @@ func (b *jsonWriter) route(r *Route) {
 	b.valueIf(r.Direct != nil, `,"direct":`, r.Direct)
 	b.valueIf(r.RequestHeaders.Add != nil || r.RequestHeaders.Remove != nil, `,"requestHeaders":`, &r.RequestHeaders)
 	b.valueIf(r.ResponseHeaders.Add != nil || r.ResponseHeaders.Remove != nil, `,"responseHeaders":`, &r.ResponseHeaders)
+	b.valueIf(r.DropUnderscores, `,"dropUnderscores":`, true)
 	b.valueIf(r.CORS != nil, `,"cors":`, r.CORS)
 	b.valueIf(r.LogLevel != "", `,"logLevel":`, &r.LogLevel)
 	if r.Own {

@@ -15,9 +15,10 @@ func (n Normalization) Tighten(s *HTTPSettings) *HTTPSettings {
 		return s
 	}
 	out := *s
-	out.MergeSlashes = s.MergeSlashes || n.MergeSlashes
 	out.RejectEscapedSlashes = s.RejectEscapedSlashes || n.RejectEscapedSlashes
 	out.RedirectEscapedSlashes = n.RedirectEscapedSlashes && !out.RejectEscapedSlashes
+	// Without merging, Envoy would redirect /%2Fother.test to //other.test, which a browser reads as another host.
+	out.MergeSlashes = s.MergeSlashes || n.MergeSlashes || out.RedirectEscapedSlashes
 	switch {
 	case n.RejectUnderscores, s.HeadersWithUnderscoresAction == "REJECT_REQUEST":
 		out.HeadersWithUnderscoresAction = "REJECT_REQUEST"

@@ -199,6 +199,11 @@ type HTTPChain struct {
 	TrustedHops uint32 `json:"trustedHops,omitempty"`
 	// TrustedProxies, if it has ranges, replaces TrustedHops and HTTPSettings.UseRemoteAddress.
 	TrustedProxies TrustedProxies `json:"trustedProxies,omitzero"`
+	// ProtectForwardingHeaders discards forwarded, x-real-ip and x-forwarded-for, -host, -port and -prefix unless the peer is in
+	// TrustedProxies. It has no effect with TrustedHops, or without HTTPSettings.UseRemoteAddress.
+	ProtectForwardingHeaders bool `json:"protectForwardingHeaders,omitempty"`
+	// RemoveRequestHeaders are removed before routing. The names are in lower case, and separated by commas.
+	RemoveRequestHeaders string `json:"removeRequestHeaders,omitempty"`
 	// TLSTerminated gives every request the scheme https, because a load balancer has ended its TLS. The connection is still clear text.
 	TLSTerminated bool `json:"tlsTerminated,omitempty"`
 	// ForwardedPort, unless it is 0, replaces x-forwarded-port before routing. The request's host then replaces x-forwarded-host.

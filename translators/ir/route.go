@@ -1,5 +1,7 @@
 package ir
 
+import "slices"
+
 // Route is one entry of a virtual host's route table. Exactly one of Forward, Redirect and Direct is set.
 type Route struct {
 	// Name identifies the route's source in statistics, traces and access logs. It need not be unique.
@@ -11,6 +13,8 @@ type Route struct {
 
 	RequestHeaders  HeaderChanges `json:"requestHeaders,omitzero"`
 	ResponseHeaders HeaderChanges `json:"responseHeaders,omitzero"`
+	// DropUnderscores removes the client's headers whose names have an underscore, after routing and before the guards.
+	DropUnderscores bool `json:"dropUnderscores,omitempty"`
 	// CORS is the route's policy for the CORS filter; nil for none.
 	CORS *CORS `json:"cors,omitempty"`
 	// LogLevel is "Errors" or "Off" if a RoutePolicy reduces the route's access log. It affects only a log with routeLevels.
@@ -207,6 +211,8 @@ type DirectResponse struct {
 	// response has a route of its own.
 	Reason   Reason `json:"-"`
 	Replaces *Route `json:"-"`
+	// Intended is the route with its backends and its known guards, if an unusable policy has closed it.
+	Intended *Route `json:"-"`
 	// FromPolicy marks the response of a RoutePolicy. Its route is not closed, whatever the status.
 	FromPolicy bool `json:"-"`
 }
@@ -246,4 +252,20 @@ type CORS struct {
 	KeepPreflights bool `json:"keepPreflights,omitempty"`
 	// Global marks the default from the Module resource, which a RoutePolicy replaces.
 	Global bool `json:"global,omitempty"`
+	// Exclusive removes the backend's access-control-allow-origin and -credentials, so that it cannot allow further origins.
+	Exclusive bool `json:"exclusive,omitempty"`
+}
+
+// RemovedHeaders returns the response headers of the backend that the policy removes. c may be nil.
+func (c *CORS) RemovedHeaders() []string {
+	const origin, credentials = "access-control-allow-origin", "access-control-allow-credentials"
+	switch {
+	case c == nil:
+	case c.Exclusive:
+		return []string{origin, credentials}
+	case slices.Contains(c.Origins, "*"):
+		// Envoy echoes every origin. With the backend's credentials header, any page could read a signed-in user's responses.
+		return []string{credentials}
+	}
+	return nil
 }

@@ -41,6 +41,12 @@ var portSettings = []portSetting{
 	}},
 	{"terminated TLS", []string{"tlsTerminatedPorts"}, func(to, from *ir.PortSettings) { to.TLSTerminated = from.TLSTerminated }},
 	{"forwarded headers", []string{"forwardedHeaders"}, func(to, from *ir.PortSettings) { to.ForwardedPort = from.ForwardedPort }},
+	{"the forwarding headers of all peers", []string{"keepForwardingHeaders"}, func(to, from *ir.PortSettings) {
+		to.KeepForwardingHeaders = from.KeepForwardingHeaders
+	}},
+	{"removed request headers", []string{"removeRequestHeaders"}, func(to, from *ir.PortSettings) {
+		to.RemoveRequestHeaders = from.RemoveRequestHeaders
+	}},
 	{"connection limits", []string{"idleTimeout", "bufferLimitBytes", "maxRequestHeaders", "maxRequestHeadersKB"}, func(to, from *ir.PortSettings) {
 		to.Limits = from.Limits
 	}},

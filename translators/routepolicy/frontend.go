@@ -99,7 +99,7 @@ func (f *FrontEnd) Lower(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
 	case dropped:
 		t.replaceWith(&ir.RoutePolicy{Origin: o})
 	case closesTargets:
-		t.replaceWith(&ir.RoutePolicy{Origin: o, Closed: true})
+		t.replaceWith(&ir.RoutePolicy{Origin: o, Closed: true, Unapplied: t.policy.Guards})
 		t.reportClosure(spec)
 	case closesUnlessSkipped:
 		t.policy.Closed = true

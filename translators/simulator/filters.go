@@ -24,6 +24,10 @@ func filterSteps(p *ir.Program, h *ir.HTTPChain, r *ir.Route, showsValues bool) 
 	steps, rest := featureSteps(r, showsValues)
 	steps = append(steps, settingSteps(r)...)
 	steps = append(steps, clientSteps(h.Settings)...)
+	if names := h.HeadersOnlyFromProxies(); len(names) > 0 && h.TrustedProxies.Ranges != "" {
+		step := FilterStep{Name: "trustedProxies", Does: "discards " + strings.Join(names, ", ") + " unless the peer is a trusted proxy"}
+		steps = slices.Insert(steps, 0, step)
+	}
 	for _, f := range h.Filters {
 		if f.Name == ir.FilterRateLimit {
 			steps, rest = append(steps, rest...), nil
@@ -109,9 +113,16 @@ func settingSteps(r *ir.Route) (steps []FilterStep) {
 	if r == nil {
 		return steps
 	}
+	if r.DropUnderscores {
+		steps = append(steps, FilterStep{Name: "underscores", Does: "removes the client's headers with an underscore in their name"})
+	}
 	if appliesCORS := r.Forward != nil || r.HasFixedCORS(); appliesCORS && r.CORS != nil {
 		origins := strings.Join(slices.Concat(r.CORS.Origins, r.CORS.OriginRegex), ", ")
-		steps = append(steps, FilterStep{Name: ir.FilterCORS, Does: "allows the origins " + cmp.Or(origins, "(none)")})
+		step := FilterStep{Name: ir.FilterCORS, Does: "allows the origins " + cmp.Or(origins, "(none)")}
+		if removed := r.CORS.RemovedHeaders(); r.Forward != nil && len(removed) > 0 {
+			step.Does += ", and removes the backend's " + strings.Join(removed, " and ")
+		}
+		steps = append(steps, step)
 	}
 	if pages, ok := r.Filters[ir.FilterCustomResponse].(*ir.ErrorResponses); ok && len(pages.Rules) > 0 {
 		var replaced []string

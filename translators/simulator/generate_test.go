@@ -40,6 +40,8 @@ func (g *generator) program(n int, certificate, key []byte) *ir.Program {
 		for j, m := range matches {
 			name := fmt.Sprintf("%s-chain-%d", l.Name, j)
 			c := &ir.FilterChain{Name: name, Match: m, HTTP: &ir.HTTPChain{RouteConfig: name, StatPrefix: "test", Settings: settings, TrustedHops: pick[uint32](g, 0, 0, 1)}}
+			c.HTTP.ProtectForwardingHeaders = g.chance(70)
+			c.HTTP.RemoveRequestHeaders = pick(g, "", "", "x-a", "x-b,x-forwarded-proto")
 			if m.Transport == "tls" || len(m.ServerNames) > 0 {
 				c.TLS = &ir.DownstreamTLS{Certificates: []string{"test/cert"}}
 			}
@@ -136,9 +138,13 @@ func (g *generator) value(m *ir.ValueMatch) {
 	}
 }
 
+var forwardingHeaders = []string{"forwarded", "x-forwarded-host", "x-forwarded-port", "x-forwarded-prefix", "x-real-ip"}
+
 func (g *generator) headerMatch() ir.ValueMatch {
 	m := ir.ValueMatch{Kind: ir.ValueExact, Invert: g.chance(20)}
-	switch g.IntN(10) {
+	switch g.IntN(12) {
+	case 10, 11:
+		m.Name, m.Value = pick(g, forwardingHeaders...), "192.0.2.7"
 	case 0, 1:
 		m.Name, m.Value = ":method", pick(g, "GET", "POST", "OPTIONS")
 	case 2:
@@ -221,6 +227,11 @@ func (g *generator) request(l *ir.Listener) Request {
 	}
 	for g.chance(40) {
 		r.Headers = append(r.Headers, Header{pick(g, "x-a", "x-b", "x-b", "accept"), pick(g, values...)})
+	}
+	if g.chance(40) {
+		for _, name := range forwardingHeaders {
+			r.Headers = append(r.Headers, Header{name, "192.0.2.7"})
+		}
 	}
 	if g.chance(10) {
 		r.Headers = append(r.Headers, Header{"x-forwarded-proto", pick(g, "http", "https", "HTTPS", "ftp")})

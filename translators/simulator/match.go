@@ -17,6 +17,8 @@ type normalizedRequest struct {
 	// target is the normalized path with the query string, and path is the same without it.
 	target, path string
 	headers      map[string][]string
+	// removed names the headers that the client has sent, and that the listener's settings remove.
+	removed []string
 	// upgrade is the protocol that the client asks to upgrade to, or "".
 	upgrade string
 	// brief is Request.Brief, and hidesValues is Request.HideValues.
@@ -204,6 +206,8 @@ func (x *normalizedRequest) explainValue(what string, m *ir.ValueMatch, values [
 	}
 	is := "is absent"
 	switch {
+	case len(values) == 0 && strings.HasPrefix(what, "header ") && slices.Contains(x.removed, m.Name):
+		is = "is removed by the listener"
 	case len(values) == 0:
 	case x.hides(m):
 		return what + " does not have the expected value"

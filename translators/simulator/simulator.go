@@ -114,6 +114,12 @@ func receive(chain *ir.HTTPChain, l *ir.Listener, r Request) (x *normalizedReque
 		}
 		x.headers[name] = append(x.headers[name], h.Value)
 	}
+	for _, name := range chain.HeadersRemovedEarly() {
+		if x.headers[name] != nil {
+			x.removed = append(x.removed, name)
+			delete(x.headers, name)
+		}
+	}
 	if chain.Label != "" {
 		x.headers[ir.LabelHeader] = []string{chain.Label}
 	}

@@ -24,7 +24,7 @@ const HostModule = "chancery"
 // Features that this version of the host knows. A module lists those that it can't do without; the host lists all of
 // its own when it configures a module.
 var Features = []string{"json", "log", "patch", "attach", "fields", "defaults", FeatureLookup, FeatureCause, FeatureStandby, FeatureBuffer, FeatureQueryHash,
-	FeatureResponseOnly, FeaturePolicyBuffer, FeatureStripQuery}
+	FeatureResponseOnly, FeaturePolicyBuffer, FeatureStripQuery, FeatureClientHeaders}
 
 // Phase is a place in the compiler where modules run.
 type Phase string

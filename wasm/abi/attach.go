@@ -22,6 +22,10 @@ const (
 	FeatureStripQuery   = "strip-query"
 )
 
+// FeatureClientHeaders means that the host accepts "dropUnderscores" in a route, and the client settings keepForwardingHeaders and
+// removeRequestHeaders.
+const FeatureClientHeaders = "client-headers"
+
 // Attachment selects the routes that a module receives in phase Attach. Every kind in it must also be in Manifest.Reads.
 type Attachment struct {
 	// ExtensionRefs are the kinds that an ExtensionRef filter of an HTTPRoute or GRPCRoute rule may name.

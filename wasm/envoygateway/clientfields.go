@@ -6,8 +6,10 @@ import (
 	"net/netip"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/chancery-gateway/chancery/wasm/abi"
 	"github.com/chancery-gateway/chancery/wasm/sdk"
 )
 
@@ -50,6 +52,14 @@ func (p *policy) clientSettings(validation any) map[string]clientSetting {
 	s := p.spec
 	tls, headers, timeouts := s.At("tls"), s.At("headers"), s.At("timeout", "http")
 	version := p.choice(object{"Auto": nil, "1.0": "1.0", "1.1": "1.1", "1.2": "1.2", "1.3": "1.3"})
+	if sdk.HostHas(abi.FeatureClientHeaders) {
+		set("removeRequestHeaders", overHTTP, forPort, headers.At("earlyRequestHeaders", "remove"), p.removedHeaders)
+		// The header does not become the client's address, but it shows that a proxy is in front.
+		set("keepForwardingHeaders", overHTTP, forPort, s.At("clientIPDetection", "customHeader"), func(f *sdk.Field) any {
+			markRead(f)
+			return true
+		})
+	}
 	forwardedFor := p.forwardedFor(s.At("clientIPDetection"))
 	set("trustedHops", overHTTP, forPort, forwardedFor.At("numTrustedHops"), p.trustedHops)
 	set("trustedProxies", overHTTP, forPort, forwardedFor.At("trustedCIDRs"), p.filledList)
@@ -176,6 +186,25 @@ func (p *policy) forwardedFor(detection *sdk.Field) *sdk.Field {
 		return f
 	}
 	return &sdk.Field{}
+}
+
+var headerName = regexp.MustCompile(`^[\w.-]+$`)
+
+// removedHeaders omits an invalid name, so that the other headers are still removed.
+func (p *policy) removedHeaders(list *sdk.Field) any {
+	var names []string
+	for _, f := range list.List() {
+		if name := strings.ToLower(f.Text()); headerName.MatchString(name) && name != "host" {
+			names = append(names, name)
+		} else {
+			p.unsupported(f, "the entry is not the name of a header that can be removed", `use letters, digits and "-_."; Host is not allowed`)
+		}
+	}
+	if names == nil {
+		return nil
+	}
+	slices.Sort(names)
+	return names
 }
 
 // trustedHops rejects 0, which reads as "trust no proxy", although Envoy Gateway treats it as 1.

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/wasm/abi"
 	"github.com/chancery-gateway/chancery/wasm/sdk"
 )
 
@@ -18,6 +19,7 @@ var proxyHeaders = []sdk.HeaderValue{
 }
 
 func (l *location) setRequestHeaders() {
+	l.route.DropUnderscores = !allowsUnderscores() && sdk.HostHas(abi.FeatureClientHeaders)
 	h := &l.route.RequestHeaders
 	h.Delete("proxy", "x-forwarded-port")
 	h.Add = slices.DeleteFunc(h.Add, func(v sdk.HeaderValue) bool {
@@ -31,6 +33,12 @@ func (l *location) setRequestHeaders() {
 	}
 	// nginx does not inherit proxy_set_header from the server block, because each location has its own.
 	mergeHeaders(h, l.snippet.request)
+}
+
+// allowsUnderscores reads an entry of the ConfigMap that has no annotation. A typo such as "ture" keeps nginx's default.
+func allowsUnderscores() bool {
+	on, err := strconv.ParseBool(strings.TrimSpace(settings.Config["enable-underscores-in-headers"]))
+	return err == nil && on
 }
 
 func (l *location) setResponseHeaders() {

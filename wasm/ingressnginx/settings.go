@@ -38,6 +38,7 @@ var configKeys = []string{
 	"global-auth-url", "hsts", "hsts-include-subdomains", "hsts-max-age", "hsts-preload", "limit-rate", "limit-req-status-code",
 	"load-balance", "proxy-body-size", "proxy-buffer-size", "proxy-connect-timeout", "proxy-next-upstream", "proxy-next-upstream-tries",
 	"proxy-read-timeout", "proxy-send-timeout", "service-upstream", "ssl-redirect", "whitelist-source-range",
+	"enable-underscores-in-headers",
 }
 
 // restrictingWords mark the entries that could restrict access. They also catch misspelled and future entries.
@@ -64,7 +65,6 @@ var replacements = map[string]string{
 	"allow-snippet-annotations":       "supported snippets are always applied",
 	"enable-modsecurity":              "while it is on, an Ingress closes unless it turns ModSecurity off or sets DetectionOnly",
 	"enable-real-ip":                  behindProxy,
-	"enable-underscores-in-headers":   "these headers pass unless you set headersWithUnderscores" + inClientSettings,
 	"keep-alive-requests":             "set clients.maxRequestsPerConnection in defaults.yaml of the ConfigMap chancery-defaults",
 	"large-client-header-buffers":     "set maxRequestHeadersKB" + inClientSettings,
 	"proxy-real-ip-cidr":              behindProxy,

@@ -48,7 +48,8 @@ type Target struct {
 	// Defaults needs the feature "defaults" in the manifest.
 	Defaults *Defaults `json:"defaults"`
 	// BehindProxy names the module's setting according to which clients connect through a proxy. On a listener that trusts no
-	// proxy, the routes that admit or reject by address then respond with 503. Setting it needs Chancery 0.8.0.
+	// proxy, the routes that admit or reject by address then respond with 503. Unless it names only the PROXY protocol, the default
+	// listeners without trustedProxies also keep the forwarding headers of every peer. Setting it needs Chancery 0.8.0.
 	BehindProxy string `json:"behindProxy"`
 	// RouteLogLevels reports whether the platform has set accessLog.routeLevels, without which Route.LogLevel has no effect.
 	RouteLogLevels bool `json:"routeLogLevels"`

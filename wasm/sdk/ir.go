@@ -34,7 +34,9 @@ type Route struct {
 	Origins         []Origin        `json:"origins,omitzero"`
 	// LogLevel is "Errors" or "Off" to reduce the route's access log. It requires Target.RouteLogLevels.
 	LogLevel string `json:"logLevel,omitzero"`
-	Unknown  `json:"-"`
+	// DropUnderscores removes the client's headers whose names have an underscore. It requires HostHas(abi.FeatureClientHeaders).
+	DropUnderscores bool `json:"dropUnderscores,omitzero"`
+	Unknown         `json:"-"`
 }
 
 // Match is the condition of a route. PathKind is "prefix", "exact", "segments" or "regex" (RE2, matching the whole path).

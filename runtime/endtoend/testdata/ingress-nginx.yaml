@@ -11,6 +11,7 @@ defaults:
   - ["/app/x?q=1 | host: defaults.test:80", 200, "path /app/x?q=1", "> x-forwarded-host: defaults.test:80", "not < strict"]
   - ["/app | x-real-ip: 192.0.2.1 | x-forwarded-for: 192.0.2.1 | proxy: x", "> x-real-ip: 127.0.0.1", "> x-forwarded-for: 127.0.0.1", "not > proxy"]
   - [/app, 200, "> x-scheme: http", "not > x-envoy-expected-rq-timeout-ms"]
+  - ["/app | x_user: root | x-user: ann", "> x-user: ann", "not > x_user"]
   - [/apple, 404]
   - ["/app | BODY: 1048576", 200]
   - ["/app | LENGTH: 1048577", 413]

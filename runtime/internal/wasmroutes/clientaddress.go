@@ -3,8 +3,11 @@ package wasmroutes
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/translators/ingress"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -39,4 +42,46 @@ func (s *Stage) CloseBehindProxy(p *ir.Program) (*ir.Program, []snapshot.Diagnos
 	}
 	p = s.proxied.CloseAddressGuards(p, lacksProxy, mustClose)
 	return p, snapshot.SortDiagnostics(diagnostics)
+}
+
+// declaresHTTPProxy reports whether the settings of the record's module show that the proxy in front writes forwarding headers.
+// With use-proxy-protocol, ingress-nginx reads them only if use-forwarded-headers is on too.
+func (r *record) declaresHTTPProxy() bool {
+	usesOnlyProxyProtocol := strings.Contains(r.proxySetting, "proxy-protocol") && !strings.Contains(r.proxySetting, "forwarded-headers")
+	return r.proxySetting != "" && !usesOnlyProxyProtocol
+}
+
+// KeepForwardingHeaders lets the forwarding headers pass on the default listeners, if a module declares a proxy for an Ingress.
+// All Ingresses share those listeners, and so the proxy. Ranges of trusted proxies are more exact, and take precedence.
+func (s *Stage) KeepForwardingHeaders(p *ir.Program) *ir.Program {
+	last := s.keeping
+	s.keeping = map[*ir.Listener]*ir.Listener{}
+	isProxiedIngress := func(r *record) bool { return r.declaresHTTPProxy() && r.object.GroupKind() == ingress.Kind }
+	if !slices.ContainsFunc(s.records, isProxiedIngress) {
+		return p
+	}
+	out := *p
+	out.Listeners = ir.Replace(p.Listeners, func(l *ir.Listener) *ir.Listener {
+		if cmp.Or(l.Origins...).GroupKind() != v3alpha1.KindListener {
+			return l
+		}
+		kept := last[l]
+		if kept == nil {
+			kept = new(*l)
+			kept.Chains = ir.Replace(l.Chains, withForwardingHeaders)
+		}
+		s.keeping[l] = kept
+		return kept
+	})
+	return &out
+}
+
+func withForwardingHeaders(c *ir.FilterChain) *ir.FilterChain {
+	if c.HTTP == nil || !c.HTTP.ProtectForwardingHeaders || c.HTTP.TrustedProxies.Ranges != "" {
+		return c
+	}
+	out := *c
+	out.HTTP = new(*c.HTTP)
+	out.HTTP.ProtectForwardingHeaders = false
+	return &out
 }

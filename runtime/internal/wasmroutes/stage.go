@@ -52,8 +52,10 @@ type Stage struct {
 	targets  targetIndex
 	linked   ir.Rewriter[string] // with the trust anchors of each virtual host
 	proxied  ir.Rewriter[struct{}]
-	hosts    *ingress.HostCache
-	grants   *tenancy.Grants
+	// keeping maps the listeners that KeepForwardingHeaders has last changed to their replacements.
+	keeping map[*ir.Listener]*ir.Listener
+	hosts   *ingress.HostCache
+	grants  *tenancy.Grants
 
 	mu sync.Mutex
 	// records are sorted by object.

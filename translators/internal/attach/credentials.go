@@ -65,6 +65,7 @@ func credentialHeader(f *ir.Feature) string {
 		}
 	}
 	switch {
+	case f == nil:
 	case f.APIKey != nil:
 		add(f.APIKey.From, "x-api-key")
 	case f.JWT != nil:

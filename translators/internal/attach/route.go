@@ -7,6 +7,7 @@ import (
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/translators/internal/targets"
 	"github.com/chancery-gateway/chancery/translators/internal/traffic"
@@ -59,6 +60,7 @@ func (p *pass) withGuards(r *ir.Route, layers []layer) *attachedRoute {
 	if slices.ContainsFunc(layers, a.isClosedBy) {
 		a.route = r.Closed(http.StatusServiceUnavailable, false).Because(ir.ReasonInvalidPolicy)
 		a.route.Policies = a.policies(true)
+		a.route.Direct.Intended = withKnownGuards(r, layers)
 		a.reportRequiredClosures()
 		return a
 	}
@@ -67,6 +69,17 @@ func (p *pass) withGuards(r *ir.Route, layers []layer) *attachedRoute {
 	a.addGuards()
 	p.bindRules(a)
 	return a
+}
+
+// withKnownGuards returns a copy of the route with the guards of all layers, including the unusable ones.
+func withKnownGuards(r *ir.Route, layers []layer) *ir.Route {
+	var features []*ir.Feature
+	for _, l := range layers {
+		for _, g := range slices.Concat(l.Guards, l.Unapplied) {
+			features = append(features, g.Feature)
+		}
+	}
+	return r.WithFeatures(features...)
 }
 
 // policies returns either the policies that close the route or the others.
@@ -95,6 +108,10 @@ func (p *pass) applySettings(a *attachedRoute) {
 		s = traffic.Override(s, p.bound(a, source, limits{}, l.Origin, l.Settings))
 		if l.Settings.Rewrite != nil {
 			rewriter = l.Origin
+		}
+		if l.Settings.CORS != nil && l.isWrittenForRoute() {
+			s.CORS = new(*s.CORS)
+			s.CORS.Exclusive = true
 		}
 		if l.isParent() {
 			parents = append(parents, l)
@@ -135,4 +152,10 @@ func (p *pass) applySettings(a *attachedRoute) {
 		p.separateBackends(a, subject, s)
 	}
 	a.diagnostics = append(a.diagnostics, subject.Diagnostics...)
+}
+
+// isWrittenForRoute reports whether the policy is the route's own RoutePolicy. The author of an inherited or translated policy may not
+// know that a backend serves further origins itself.
+func (l layer) isWrittenForRoute() bool {
+	return !l.isInherited() && !api.IsForeignPolicy(l.Origin.Root().GroupKind())
 }

@@ -44,7 +44,7 @@ type cookieUsers struct {
 // Separate returns the program with the conflicting cookies renamed, and with the group of each cookie.
 func (s *Sessions) Separate(p *ir.Program) *ir.Program {
 	// Most gateways have no sessions, and a visit to every virtual host would add a sixth to each of their edits.
-	if !s.active && !addsCookie(s.searched, p.RouteConfigs) {
+	if !s.active && !addsRoute(s.searched, p.RouteConfigs, hasCookie) {
 		s.searched = p.RouteConfigs
 		return p
 	}
@@ -68,16 +68,17 @@ func (s *Sessions) Separate(p *ir.Program) *ir.Program {
 	})
 }
 
-// addsCookie reports whether a route of now has a session cookie. No route of before has one.
-func addsCookie(before, now []*ir.RouteConfig) bool {
-	hasCookie := func(r *ir.Route) bool { return slices.ContainsFunc(r.Features, isSeparableCookie) }
+func hasCookie(r *ir.Route) bool { return slices.ContainsFunc(r.Features, isSeparableCookie) }
+
+// addsRoute reports whether a route of now meets the condition. No route of before does.
+func addsRoute(before, now []*ir.RouteConfig, meets func(*ir.Route) bool) bool {
 	searched := map[listKey]bool{}
 	for _, host := range ir.HostChanges(before, now) {
 		if host == nil || len(host.Routes) == 0 {
 			continue
 		}
 		key := listKey{first: &host.Routes[0], length: len(host.Routes)}
-		if !searched[key] && slices.ContainsFunc(host.Routes, hasCookie) {
+		if !searched[key] && slices.ContainsFunc(host.Routes, meets) {
 			return true
 		}
 		searched[key] = true

@@ -55,6 +55,8 @@ type Stage struct {
 	clearHosts ir.Rewriter[clearHost]
 	// sharedHosts caches CheckSharedHosts.
 	sharedHosts ir.Rewriter[sharedHost]
+	// identities caches ReserveIdentityHeaders.
+	identities identityCache
 	// queries caches MatchEncodedQueries.
 	queries queryCache
 	// preflights and preflightRoutes cache AnswerPreflights.

@@ -172,13 +172,28 @@ func (c *connection) schemeWeakening() *Weakening {
 	return nil
 }
 
-// forwardedWeakening reports that the client setting forwardedHeaders is turned off.
+// forwardedWeakening reports that a client setting no longer replaces or removes a client's header. trustedHops and trustedProxies
+// count only for the guards that read the client's address.
 func (c *connection) forwardedWeakening() *Weakening {
-	if !c.bothHTTP() || c.base.chain.HTTP.ForwardedPort == 0 || c.next.chain.HTTP.ForwardedPort != 0 {
+	if !c.bothHTTP() {
 		return nil
 	}
-	const detail = "a client's X-Forwarded-Host and X-Forwarded-Port are no longer replaced"
-	return &Weakening{Guard: RequestHeaders, Replaced: true, Detail: detail, Origins: c.origins()}
+	was, now := c.base.chain.HTTP, c.next.chain.HTTP
+	weakening := func(detail string) *Weakening {
+		return &Weakening{Guard: RequestHeaders, Replaced: true, Detail: detail, Origins: c.origins()}
+	}
+	if was.ForwardedPort != 0 && now.ForwardedPort == 0 {
+		return weakening("a client's X-Forwarded-Host and X-Forwarded-Port are no longer replaced")
+	}
+	if len(was.HeadersOnlyFromProxies()) > 0 && !now.ProtectForwardingHeaders {
+		return weakening("a client's forwarding headers, such as X-Real-IP, are no longer removed")
+	}
+	for name := range strings.SplitSeq(was.RemoveRequestHeaders, ",") {
+		if name != "" && !slices.Contains(now.HeadersRemovedEarly(), name) {
+			return weakening("a client's header " + name + " is no longer removed")
+		}
+	}
+	return nil
 }
 
 func (c *connection) scheme() string {

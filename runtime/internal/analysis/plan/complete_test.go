@@ -23,7 +23,7 @@ var exemptFields = map[string]string{
 	"It is a generated name, which follows from other fields.": "Route.Name Cluster.Name Listener.Name FilterChain.Name " +
 		"HTTPChain.RouteConfig TCPChain.StatPrefix",
 	"The compiler derives it from described fields.": "Cluster.DNSName Cluster.ForwardAuth Cluster.SecretHeaders Listener.TLSInspector " +
-		"DirectResponse.Replaces ValueMatch.Within ValueMatch.Plain",
+		"DirectResponse.Replaces DirectResponse.Intended ValueMatch.Within ValueMatch.Plain",
 	"Only the input of the back end has it.":                      "Match.Domain HTTPChain.Label SessionPersistence.Group",
 	"It is the state of a cluster or a server, like an endpoint.": "Cluster.ClusterIP Listener.BindPort OIDCDiscovery.URLs",
 	"Cluster.TrafficDefaults takes effect in its place.":          "TrafficDefaults.Backends",
@@ -48,7 +48,7 @@ var publicFields = map[string]string{
 	"Cluster":     "StatName Discovery Host EndpointSet Service Namespace DNSFamily LoadBalancer HTTPVersion HeaderCase",
 	"UpstreamTLS": "SNI Certificate Validation VerifySAN", "TLSParams": "MinVersion MaxVersion CipherSuites Curves ALPN",
 	"Listener": "Address Service", "ChainMatch": "ServerNames Transport", "DownstreamTLS": "Certificates Validation VerifySAN",
-	"HTTPChain": "StatPrefix HealthPath", "TrustedProxies": "Ranges Header", "Filter": "Name",
+	"HTTPChain": "StatPrefix HealthPath RemoveRequestHeaders", "TrustedProxies": "Ranges Header", "Filter": "Name",
 	"HTTPSettings": "ServerName HeaderCaseOverrides HeadersWithUnderscoresAction ForwardClientCertDetails SetCurrentClientCertDetails",
 	"AccessLog":    "Type Path LogName RequestHeaders ResponseHeaders Trailers Level", "RateLimit": "Domain Authority",
 	"ExtAuthz": "URI PathPrefix RequestHeaders AnswerHeaders Closed", "Compressor": "ContentTypes Level Strategy", "GRPCService": "Name Methods",

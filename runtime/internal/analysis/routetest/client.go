@@ -14,6 +14,8 @@ import (
 // client is the sender of a request, as the guards see it.
 type client struct {
 	request *simulator.Request
+	// removedHeaders are removed from the request before any guard reads it.
+	removedHeaders []string
 	// path is the normalized path, and query the text after its "?".
 	path, query string
 	// peer is the address of the connection, and address the one that trusted proxies report.
@@ -34,6 +36,9 @@ type client struct {
 func clientsOf(r *Request, t *simulator.Trace, chain *ir.FilterChain) (clients []client) {
 	c := client{request: &t.Request, identity: r.As, authStatus: r.AuthStatus}
 	c.path, c.query, _ = strings.Cut(t.Path, "?")
+	if chain.HTTP != nil {
+		c.removedHeaders = chain.HTTP.HeadersRemovedEarly()
+	}
 	given, _ := netip.ParseAddr(t.Request.Client)
 	peers := []netip.Addr{given}
 	if !given.IsValid() {
@@ -151,6 +156,9 @@ func (c *client) isIn(ranges []ir.AddressRange) bool {
 
 // header returns the values of a request header, joined with commas.
 func (c *client) header(name string) string {
+	if slices.Contains(c.removedHeaders, strings.ToLower(name)) {
+		return ""
+	}
 	var values []string
 	for _, h := range c.request.Headers {
 		if strings.EqualFold(h.Name, name) {

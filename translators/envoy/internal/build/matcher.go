@@ -10,6 +10,7 @@ import (
 	skipv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/common/matcher/action/v3"
 	compositev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/composite/v3"
 	inputsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/matching/common_inputs/network/v3"
+	ipv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/matching/input_matchers/ip/v3"
 	metadatav3 "github.com/envoyproxy/go-control-plane/envoy/extensions/matching/input_matchers/metadata/v3"
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	"google.golang.org/protobuf/types/known/anypb"
@@ -82,6 +83,12 @@ func HeaderMatches(name, regex string) *Predicate {
 	engine := &xdsmatcherv3.RegexMatcher_GoogleRe2{GoogleRe2: &xdsmatcherv3.RegexMatcher_GoogleRE2{}}
 	pattern := &xdsmatcherv3.StringMatcher_SafeRegex{SafeRegex: &xdsmatcherv3.RegexMatcher{EngineType: engine, Regex: regex}}
 	return ValueMatches(headerInput(name), &xdsmatcherv3.StringMatcher{MatchPattern: pattern})
+}
+
+// HeaderInRanges is the condition that a request header holds an address in one of the ranges.
+func HeaderInRanges(name string, ranges []*corev3.CidrRange) *Predicate {
+	matcher := &xdscorev3.TypedExtensionConfig{Name: "ranges", TypedConfig: Pack(&ipv3.Ip{CidrRanges: ranges, StatPrefix: "chancery"})}
+	return &Predicate{Input: headerInput(name), Matcher: &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_CustomMatch{CustomMatch: matcher}}
 }
 
 // MetadataMatches is a condition on one key of the request's dynamic metadata.

@@ -5,9 +5,13 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/chancery-gateway/chancery/snapshot/protofield"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
+
+// UnderscoresFilter is the filter that a route with DropUnderscores enables, or its virtual host.
+const UnderscoresFilter = "chancery.underscores"
 
 // IsProbe reports whether a route is one of the liveness, readiness and diagnostics routes, which every virtual host has.
 func IsProbe(r *ir.Route) bool {
@@ -29,9 +33,23 @@ func UnderDefaults(r *ir.Route, route []byte) []byte {
 		})
 	}
 	route = without(route, fieldRouteRequestHeadersToAdd, fieldRouteRequestHeadersToRemove)
+	if r.DropUnderscores {
+		route = withoutFilterConfig(route, UnderscoresFilter)
+	}
 	w := Writer{Buffer: wire.ReplaceFields(route, fieldRouteForward, func(action []byte) []byte { return without(action, fieldActionRetryPolicy) })}
 	if retriesIdempotent(r) { // On the virtual host, the mark would make Envoy retry probes.
 		w.Trusted(fieldRouteRequestHeadersToAdd, markIdempotent)
 	}
 	return w.Buffer
+}
+
+// withoutFilterConfig removes one entry from the typed_per_filter_config of an encoded route.
+func withoutFilterConfig(route []byte, filter string) (out []byte) {
+	const fieldMapKey = 1
+	for f := range protofield.All(route) {
+		if f.Number != FieldRouteFilterConfig || string(protofield.First(f.Value, fieldMapKey)) != filter {
+			out = append(out, f.Raw...)
+		}
+	}
+	return out
 }

@@ -38,6 +38,11 @@ func (w *Writer) Route(r *ir.Route, present func(string) bool, filters map[strin
 	for _, n := range build.HeadersToRemove("response", r.ResponseHeaders.Remove, f) {
 		w.explicitText(fieldRouteResponseHeadersToRemove, n)
 	}
+	if r.Forward != nil {
+		for _, n := range r.CORS.RemovedHeaders() { // The CORS filter adds its own afterwards.
+			w.explicitText(fieldRouteResponseHeadersToRemove, n)
+		}
+	}
 	for _, n := range build.HeadersToRemove("request", r.RequestHeaders.Remove, f) {
 		w.explicitText(fieldRouteRequestHeadersToRemove, n)
 	}

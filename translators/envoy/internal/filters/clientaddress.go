@@ -42,22 +42,22 @@ func TrustProxies(m *hcmv3.HttpConnectionManager, c *ir.HTTPChain, f *checks.Err
 		TypedConfig: f.Pack(path, &xffv3.XffConfig{XffTrustedCidrs: trusted, SkipXffAppend: wrapperspb.Bool(false)})}}
 
 	var early []*rulesv3.HeaderMutation
-	remove := func(names ...string) {
-		for _, name := range names {
-			early = append(early, &rulesv3.HeaderMutation{Action: &rulesv3.HeaderMutation_Remove{Remove: name}})
-		}
-	}
 	// Envoy's extension for a named header trusts every peer, so the header takes the place of x-forwarded-for instead.
 	if proxies.Header != "" {
-		remove("x-forwarded-for")
-		early = append(early, build.SetHeader("x-forwarded-for", "%REQ("+proxies.Header+")%"))
+		early = append(removals("x-forwarded-for"), build.SetHeader("x-forwarded-for", "%REQ("+proxies.Header+")%"))
 	}
-	remove(edgeHeaders...)
+	early = append(early, removals(edgeHeaders...)...)
 	if !m.PreserveExternalRequestId {
-		remove("x-request-id")
+		early = append(early, removals("x-request-id")...)
+	}
+	first := []*hcmv3.HttpFilter{forwardedHeadersFilter(trusted.Cidrs, c.TLSTerminated, f)}
+	if c.ProtectForwardingHeaders {
+		early = slices.DeleteFunc(early, func(x *rulesv3.HeaderMutation) bool { return x.GetRemove() == peerHeader })
+		early = append(early, build.SetHeader(peerHeader, remoteAddress))
+		first = append(first, distrustOtherPeers(c, ranges, f)...)
 	}
 	MutateEarly(m, append(early, PlainAddresses(maxForwardedEntries)...), f)
-	m.HttpFilters = slices.Insert(m.HttpFilters, 0, forwardedHeadersFilter(trusted.Cidrs, c.TLSTerminated, f))
+	m.HttpFilters = slices.Concat(first, m.HttpFilters)
 }
 
 func proxyRanges(proxies ir.TrustedProxies) (ranges []*corev3.CidrRange, err error) {
@@ -104,9 +104,19 @@ func PlainAddresses(entries int) []*rulesv3.HeaderMutation {
 		header = `request.headers['x-forwarded-for']`
 		needed = header + `.contains(':') && (` + header + `.contains(']') || ` + header + `.contains('.') && ` + header + `.matches(r'(?i)ffff:|\.[0-9]+:'))`
 		entry  = `\[?::ffff:([0-9.]+)\]?(?::[0-9]+)?|([0-9.]+):[0-9]+|\[([0-9a-f:.]+)\](?::[0-9]+)?`
-		plain  = `re.extract(` + header + `, r'(?i)^(\C*[, \t])?(?:` + entry + `)([, \t].*)?$', r'\1\2\3\4\5')`
+		last   = `(?i)^(\C*[, \t])?(?:` + entry + `)([, \t].*)?$`
+		plain  = `re.extract(` + header + `, r'` + last + `', r'\1\2\3\4\5')`
+		// The second alternative keeps a header in which no further entry needs a conversion.
+		twice = `re.extract(` + plain + `, r'` + last + `|^(\C*)$', r'\1\2\3\4\5\6')`
 	)
-	return slices.Repeat([]*rulesv3.HeaderMutation{build.SetHeader("x-forwarded-for", `%CEL(`+needed+` ? `+plain+` : '')%`)}, entries)
+	convert := func(result string) []*rulesv3.HeaderMutation {
+		return []*rulesv3.HeaderMutation{build.SetHeader("x-forwarded-for", `%CEL(`+needed+` ? `+result+` : '')%`)}
+	}
+	if entries < maxForwardedEntries {
+		return slices.Repeat(convert(plain), entries)
+	}
+	// Each mutation costs every request about 3%, even if its condition is false. Few requests need the last two, so they share one.
+	return append(slices.Repeat(convert(plain), entries-2), convert(twice)...)
 }
 
 // forwardedHeadersFilter denies clear-text requests that claim HTTPS unless they come from a trusted proxy. They would otherwise skip

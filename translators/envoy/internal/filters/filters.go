@@ -20,6 +20,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/encode"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -33,6 +34,7 @@ func OfChain(list []*ir.Filter, s *ir.HTTPSettings, login *guards.Slot, present 
 	first, middle, last := guards.ListenerFilters(login)
 	out := append(make([]*hcmv3.HttpFilter, 0, len(list)+len(middle)+16), traversalFilter())
 	out = append(out, routeCompressors()...)
+	out = append(out, dropUnderscores())
 	out = append(out, first...)
 	// A response passes the filters in reverse order, so it has its CORS headers before they are kept for a page.
 	out = append(out, routeResponseSource(), keepHeaders(), fixedCORS())
@@ -132,6 +134,9 @@ func OfRoute(r *ir.Route, global Global, features map[string]*anypb.Any, f *chec
 		put(FixedCORSFilter, allowedOrigins(r.CORS, f))
 	} else if r.CORS != nil {
 		put(ir.FilterCORS, corsPolicy(r.CORS, f))
+	}
+	if r.DropUnderscores {
+		put(encode.UnderscoresFilter, &routev3.FilterConfig{Config: &anypb.Any{}})
 	}
 	if r.Direct != nil && r.Direct.Reason == ir.ReasonMisdirected {
 		put(guards.ReconnectFilter, &routev3.FilterConfig{Config: &anypb.Any{}})

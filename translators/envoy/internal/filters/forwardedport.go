@@ -21,8 +21,7 @@ func ForwardHostAndPort(m *hcmv3.HttpConnectionManager, c *ir.HTTPChain, f *chec
 	if !c.OverwritesForwardedProto() && !c.TLSTerminated {
 		forwardProxyPort(m, c, f)
 	}
-	host, port := build.SetHeader("x-forwarded-host", "%REQ(:authority)%"), build.SetHeader("x-forwarded-port", fmt.Sprint(c.ForwardedPort))
-	MutateEarly(m, []*rulesv3.HeaderMutation{host, port}, f)
+	MutateEarly(m, hostAndPort(c), f)
 }
 
 // forwardProxyPort takes the port from a trusted proxy that supplies the scheme. Only an early mutation can see whether the peer
@@ -39,7 +38,8 @@ func forwardProxyPort(m *hcmv3.HttpConnectionManager, c *ir.HTTPChain, f *checks
 
 	var added []*hcmv3.HttpFilter
 	port := "%REQ(" + carrier + ")%"
-	if c.TrustedProxies.Ranges != "" {
+	// Otherwise the later filter of distrustOtherPeers restores the listener's port for other peers.
+	if c.TrustedProxies.Ranges != "" && !c.ProtectForwardingHeaders {
 		ranges, _ := proxyRanges(c.TrustedProxies) // TrustProxies reports the error.
 		rules := &configv3.RBAC{Policies: build.Policy("proxy", peersIn(ranges))}
 		added = append(added, build.HTTPFilter("chancery.trusted_proxy", &rbacv3.RBAC{ShadowRulesStatPrefix: "proxy_", ShadowRules: rules}, f))

@@ -7,6 +7,7 @@ import (
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/encode"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -18,6 +19,7 @@ import (
 var keepsRoute = []string{
 	ir.FilterCORS, ir.FilterRateLimit, ir.FilterRBAC, ir.FilterBuffer, ir.FilterCompressor, ir.FilterGRPCWeb, ir.FilterGRPCBridge,
 	ir.FilterGRPCStats, ir.FilterCustomResponse, RouteResponseFilter, KeptHeadersFilter, FixedCORSFilter, TraversalFilterName, RouterFilter,
+	encode.UnderscoresFilter,
 }
 
 // mayReroute reports whether a filter can change the route of an unguarded request, as the AuthService, a script or a Wasm module's filter can.
