@@ -26,6 +26,8 @@ type setting[From, To any] struct {
 	from      func(*spec) *From
 	to        func(*values) **To
 	translate func(t policyfield.Checker, path string, from *From) *To
+	// keepsValidPart is set if translate omits what is invalid, so that its result applies in spite of errors.
+	keepsValidPart bool
 	// own reports whether the route's source object has the setting itself, and returns the value that then replaces the
 	// inherited one. A nil value leaves the route as it is.
 	own func(r *Route, inherited *To) (*To, bool)
@@ -112,7 +114,7 @@ func (d *setting[From, To]) read(t policyfield.Checker, policy *spec, s *values)
 	if from := d.from(policy); from != nil {
 		valid, report := true, t.Invalid
 		t.Invalid = func(path, message, help string) { valid = false; report(path, message, help) }
-		if value := d.translate(t, d.path, from); valid {
+		if value := d.translate(t, d.path, from); valid || d.keepsValidPart {
 			*d.to(s) = value
 		}
 	}

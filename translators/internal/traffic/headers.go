@@ -31,13 +31,73 @@ var responseHeadersSetting = &setting[v1alpha1.HeaderChanges, ir.HeaderChanges]{
 	from: func(s *spec) *v1alpha1.HeaderChanges { return s.ResponseHeaders },
 	to:   func(s *values) **ir.HeaderChanges { return &s.ResponseHeaders },
 	translate: func(t policyfield.Checker, path string, c *v1alpha1.HeaderChanges) *ir.HeaderChanges {
-		if c.FromSecret != nil {
-			t.Invalid(path+".fromSecret", "a response header cannot come from a Secret, because every client would receive it", "remove the field")
-			return nil
+		valid := validResponseHeaders(t, path, c)
+		if changes := headerChanges(t, path, valid, controlsConnection); countChanges(valid) <= maxHeaderChanges {
+			return changes
 		}
-		return headerChanges(t, path, c, controlsConnection)
+		return nil
 	},
-	fields: headersSet,
+	keepsValidPart: true,
+	fields:         headersSet,
+}
+
+// validResponseHeaders reports and omits each invalid entry, so that a typo in one does not remove the security headers next to it.
+// The error still keeps a previous version active, which has the last valid value of that entry.
+func validResponseHeaders(t policyfield.Checker, path string, c *v1alpha1.HeaderChanges) *v1alpha1.HeaderChanges {
+	isValid := func(check func(policyfield.Checker)) bool {
+		valid, entry := true, t
+		entry.Invalid = func(path, message, help string) {
+			valid = false
+			t.Invalid(path, message, help)
+		}
+		check(entry)
+		return valid
+	}
+	validValues := func(field string, headers map[string]string) map[string]string {
+		kept, seen := map[string]string{}, map[string]bool{}
+		for _, key := range slices.Sorted(maps.Keys(headers)) {
+			if isValid(func(t policyfield.Checker) {
+				headerEntry(t, path+"."+field+"."+key, key, headers[key], seen, controlsConnection)
+			}) {
+				kept[key] = headers[key]
+			}
+		}
+		return kept
+	}
+	if c.FromSecret != nil {
+		t.Invalid(path+".fromSecret", "a response header cannot come from a Secret, because every client would receive it", "remove the field")
+	}
+	out := &v1alpha1.HeaderChanges{}
+	for i, name := range c.Remove {
+		if isValid(func(t policyfield.Checker) {
+			changeableName(t, fmt.Sprintf("%s.remove[%d]", path, i), name, controlsConnection)
+		}) {
+			out.Remove = append(out.Remove, name)
+		}
+	}
+	out.Set = validValues("set", c.Set)
+	out.Add = validValues("add", c.Add)
+	return out
+}
+
+// changeableName checks a header's name, and returns it in lower case.
+func changeableName(t policyfield.Checker, path, name string, isReserved func(string) bool) string {
+	name = t.Header(path, name)
+	if isReserved(name) {
+		t.Invalid(path, name+" controls routing or the connection, and cannot be changed", "remove the entry")
+	}
+	return name
+}
+
+// headerEntry checks an entry of set or add. seen collects the names of that field.
+func headerEntry(t policyfield.Checker, path, name, value string, seen map[string]bool, isReserved func(string) bool) ir.HeaderValue {
+	h := ir.HeaderValue{Name: changeableName(t, path, name, isReserved), Value: value}
+	if seen[h.Name] {
+		t.Invalid(path, "the header is listed twice, because names ignore case", "remove one entry")
+	}
+	seen[h.Name] = true
+	checkHeaderValue(t, path, h)
+	return h
 }
 
 // headersSet returns the fields in which two policies can conflict.
@@ -67,17 +127,15 @@ const (
 	MaxHeaderBytes = 16384
 )
 
+func countChanges(c *v1alpha1.HeaderChanges) int {
+	return len(c.Set) + len(c.Add) + len(c.Remove) + len(c.FromSecret)
+}
+
 func headerChanges(t policyfield.Checker, path string, c *v1alpha1.HeaderChanges, isReserved func(string) bool) *ir.HeaderChanges {
-	if len(c.Set)+len(c.Add)+len(c.Remove)+len(c.FromSecret) > maxHeaderChanges {
+	if countChanges(c) > maxHeaderChanges {
 		t.Invalid(path, fmt.Sprintf("there are more than %d changes", maxHeaderChanges), "")
 	}
-	checkName := func(path, name string) string {
-		name = t.Header(path, name)
-		if isReserved(name) {
-			t.Invalid(path, name+" controls routing or the connection, and cannot be changed", "remove the entry")
-		}
-		return name
-	}
+	checkName := func(path, name string) string { return changeableName(t, path, name, isReserved) }
 	out := &ir.HeaderChanges{}
 	if len(c.Remove) > 0 {
 		out.Remove = policyfield.Each(t, path+".remove", c.Remove, checkName)
@@ -85,13 +143,8 @@ func headerChanges(t policyfield.Checker, path string, c *v1alpha1.HeaderChanges
 	write := func(field string, headers map[string]string) {
 		seen := map[string]bool{}
 		for _, key := range slices.Sorted(maps.Keys(headers)) {
-			at := path + "." + field + "." + key
-			h := ir.HeaderValue{Name: checkName(at, key), Value: headers[key], Append: field == "add"}
-			if seen[h.Name] {
-				t.Invalid(at, "the header is listed twice, because names ignore case", "remove one entry")
-			}
-			seen[h.Name] = true
-			checkHeaderValue(t, at, h)
+			h := headerEntry(t, path+"."+field+"."+key, key, headers[key], seen, isReserved)
+			h.Append = field == "add"
 			out.Add = append(out.Add, h)
 			// Envoy skips a header whose value turns out empty, so a client without a certificate could supply its own.
 			if !h.Append && mayBeEmpty(h.Value) {
