@@ -26,7 +26,7 @@ func TestSilentNullGetsOneWarning(t *testing.T) {
 		return fmt.Sprintf("{apiVersion: v1, kind: ConfigMap, metadata: {name: %s}, data: {%s: %q}}", name, key, text)
 	}
 	for name, c := range map[string]struct{ file, text, path string }{
-		"RoutePolicy":     {"in.yaml", own("RoutePolicy", "{backend: {tls: null}}"), "spec.backend.tls"},
+		"RoutePolicy":     {"in.yaml", own("RoutePolicy", "{backend: {routing: null}}"), "spec.backend.routing"},
 		"whole spec":      {"in.yaml", own("RoutePolicy", "null"), "spec"},
 		"Tenant":          {"in.yaml", own("Tenant", "{owner: o, namespaces: [a], limits: null}"), "spec.limits"},
 		"Policy":          {"in.yaml", own("Policy", "{library: tls_floor, match: {kinds: null}}"), "spec.match.kinds"},
@@ -40,6 +40,7 @@ func TestSilentNullGetsOneWarning(t *testing.T) {
 		"parameters":        {"in.yaml", own("Policy", "{library: tls_floor, parameters: {a: null}}"), ""},
 		"another ConfigMap": {"in.yaml", configMap("app", "client.yaml", "a:"), ""},
 		"decoding error":    {"in.yaml", own("RoutePolicy", "{ipAllow: null}"), ""},
+		"backend TLS":       {"in.yaml", own("RoutePolicy", "{backend: {tls: null}}"), ""},
 		"later error":       {"in.yaml", own("Tenant", "{owner: null, namespaces: [a]}"), ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -33,7 +33,7 @@ news-1 spec.add_request_headers.X-Forwarded-For error CH-POLICY-040 headers libr
 news-6 spec.retry_policy.num_retries warning CH-POLICY-041 retries library/retries_bounded.rego:
 news-9 metadata.labels error CH-POLICY-040 owner owner.rego:11
 shop-10 metadata.name error CH-POLICY-040 shop/no-tests shop-own.yaml:10
-shop-3 spec.rewrite warning CH-POLICY-041 bypass library/no_bypass_auth.rego:
+shop-3 spec.rewrite error CH-POLICY-040 bypass library/no_bypass_auth.rego:
 shop-5 spec.timeout_ms error CH-POLICY-040 timeouts library/timeouts_bounded.rego:
 shop-7 spec.idle_timeout_ms error CH-POLICY-040 timeouts library/timeouts_bounded.rego:
 `

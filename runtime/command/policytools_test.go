@@ -46,7 +46,7 @@ func TestPolicyFormats(t *testing.T) {
 			errors++
 		}
 	}
-	if all < 30 || errors != 7 {
+	if all < 30 || errors != 8 {
 		t.Fatalf("%d diagnostics, %d errors", all, errors)
 	}
 

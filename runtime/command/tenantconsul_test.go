@@ -41,11 +41,13 @@ func TestTenantResolverLeavesOtherWatches(t *testing.T) {
 	for _, c := range []struct {
 		namespace, rival string
 		supplied         bool
+		// before counts the EndpointSlices without Tenants. Even then, an annotation defines nothing in another namespace.
+		before int
 	}{
-		{"free", "KubernetesServiceResolver b/dc1", false},
-		{"a2", "KubernetesEndpointResolver b/dc1", true},
-		{"free", "Module b/ambassador config: {resolver: endpoint}", false},
-		{"free", "Annotated b/holder apiVersion: getambassador.io/v3alpha1, kind: KubernetesServiceResolver, name: dc1, namespace: a", false},
+		{"free", "KubernetesServiceResolver b/dc1", false, 0},
+		{"a2", "KubernetesEndpointResolver b/dc1", true, 0},
+		{"free", "Module b/ambassador config: {resolver: endpoint}", false, 0},
+		{"free", "Annotated b/holder apiVersion: getambassador.io/v3alpha1, kind: KubernetesServiceResolver, name: dc1, namespace: a", false, 1},
 	} {
 		s := decodeTenantInput(t, tenantManifests(fmt.Sprintf(`Mapping a/m hostname: a.test, prefix: /, service: web
 Module free/ambassador config: {resolver: dc1}
@@ -65,8 +67,8 @@ ConsulResolver %s/dc1 address: %q
 			}
 			deliver(s)
 		}), options).Run(t.Context(), func(s *snapshot.Snapshot) { counts = append(counts, s.Len(snapshot.KindEndpointSlice)) })
-		if err != nil || counts[0] != 0 || counts[len(counts)-1] != 1 {
-			t.Errorf("%s: EndpointSlices %v, want 0 without Tenants and then 1; error %v", c.rival, counts, err)
+		if err != nil || counts[0] != c.before || counts[len(counts)-1] != 1 {
+			t.Errorf("%s: EndpointSlices %v, want %d without Tenants and then 1; error %v", c.rival, counts, c.before, err)
 		}
 	}
 }

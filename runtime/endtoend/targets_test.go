@@ -300,7 +300,11 @@ func TestLabelEditsTakeEffect(t *testing.T) {
 
 func TestEmbeddedRouteIsSelectedInItsAuthorsNamespace(t *testing.T) {
 	const url = "a.test:8080/embedded"
-	plane := newKnativePlane(t, "")
+	// Only an annotation of the platform can name another namespace.
+	newPlane := func() *controlPlane {
+		return newControlPlaneWith(t, "", nil, &settings.Settings{Knative: true, AmbassadorID: "default", PolicyNamespaces: "own"})
+	}
+	plane := newPlane()
 	m := markedRoutes(t, "").with("Service", strings.Replace(carrier("", ", namespace: elsewhere"), "namespace: app", "namespace: own", 1))
 	for _, c := range []struct{ zone, policy, want string }{
 		{"public", routePolicy("app/p", internalZone, officeOnly), ""},
@@ -311,7 +315,7 @@ func TestEmbeddedRouteIsSelectedInItsAuthorsNamespace(t *testing.T) {
 		namespace := "{apiVersion: v1, kind: Namespace, metadata: {name: own, labels: {zone: " + c.zone + "}}}\n"
 		s := m.with("own", namespace).with("p", c.policy).load(t)
 		plane.expectTreatment(plane.serve(s), url, c.want, unmarkedURLs, "")
-		cold := newKnativePlane(t, "")
+		cold := newPlane()
 		cold.expectTreatment(cold.serve(s), url, c.want)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-const requireAuth = `library: require_auth, match: {namespaces: [shop]}, parameters: {allowed: [/public]}`
+const requireAuth = `library: require_auth, match: {namespaces: [shop]}, parameters: {allowed: [/public], denyRootRewrite: []}`
 
 func TestRouteBeforeItsRoutePolicy(t *testing.T) {
 	for _, api := range routeAPIs {

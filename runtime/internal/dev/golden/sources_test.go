@@ -75,6 +75,8 @@ func indirectCause(change plan.Change, added snapshot.Ref) string {
 	switch {
 	case is("ConfigMap", "globalRateLimit", "Mapping"):
 		return "the rate limit server puts the labels into effect"
+	case is("Secret", "rateLimitServer", "ConfigMap"):
+		return "the CA puts the server into effect"
 	case source.Field != "" && slices.Contains(strings.Fields(enablingKinds), added.Kind):
 		return "the added object puts a written value into effect"
 	case source.By != "", source.Object.Kind == "Translator":

@@ -258,7 +258,7 @@ func guessRequirement(value any) (r metav1.LabelSelectorRequirement) {
 			r.Values = values
 		case resembles(name, "operator"):
 			r.Operator = metav1.LabelSelectorOperator(strings.Join(values, ""))
-		case resembles(name, "key"):
+		case resembles(name, "key"), r.Key == "": // A typo such as "ey" is too short to resemble it.
 			r.Key = strings.Join(values, "")
 		}
 	}
