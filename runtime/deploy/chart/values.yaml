@@ -273,7 +273,7 @@ podAnnotations:
 deploymentLabels: {}
 deploymentAnnotations: {}
 
-# The limit covers Chancery and both Envoy processes for 2,000 hosts. docs/performance.md#sizing has the figures.
+# The limit suits 2,000 hosts that share a certificate, but not as many certificates. docs/performance.md#sizing has the figures.
 resources:
   requests:
     cpu: 200m
@@ -399,7 +399,7 @@ test:
   enabled: false
   image: busybox
 
-# The admission webhook rejects invalid objects when they are applied.
+# The admission webhook checks objects when they are applied. It rejects invalid ones, except for a new guard.
 admissionWebhook:
   create: true
   # While the webhook is unreachable, Ignore stores objects without a review. Fail rejects creations and updates outside the
@@ -434,7 +434,7 @@ policySources:
   # Its key "keys.pem" has the public keys. Every source must then be signed with one of them.
   keySecret: ""
 
-# Hold a change of policies or Wasm modules that would stop more than this percentage of the served routes, until it is confirmed.
+# A change of policies, Tenants or translators needs a confirmation if it would stop more than this percentage of the served routes.
 # 0 allows no route to stop, and null turns the check off. See docs/reference/rollouts.md.
 maxWithdrawnPercent: 10
 
