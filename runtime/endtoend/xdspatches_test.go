@@ -131,8 +131,8 @@ func TestReviewFailsForUnlistedFieldsThatOpenARoute(t *testing.T) {
 				`{"name": "first", "match": {"prefix": "/admin/"}, "route": {"cluster": "` + s.clusterOf(s.admin) + `"}}`}
 		},
 		"the cluster of the public route": func(s *patchedSite) xdsPatch {
-			// It follows the three built-in routes, /admin/ and the route for ambiguous paths.
-			return xdsPatch{xdsRoutes, "app/l/clear", abi.Replace, "/virtualHosts/0/routes/5/route/cluster", `"` + s.clusterOf(s.admin) + `"`}
+			// It follows the two probes, /admin/ and the route for ambiguous paths.
+			return xdsPatch{xdsRoutes, "app/l/clear", abi.Replace, "/virtualHosts/0/routes/4/route/cluster", `"` + s.clusterOf(s.admin) + `"`}
 		},
 		"the address of the public backend": func(s *patchedSite) xdsPatch {
 			return xdsPatch{xdsCluster, s.clusterOf(s.public), abi.Replace,

@@ -200,7 +200,8 @@ func (x *clearHost) redirect(r *ir.Route, port uint32, conditions ...ir.ValueMat
 	if port == 443 && x.port.public == 80 {
 		port = 0
 	}
-	out := &ir.Route{Name: "insecure-redirect", Own: true, Match: r.Match, Origins: r.Origins}
+	// With the rule's name, logs and diff --running attribute the redirect to its object.
+	out := &ir.Route{Name: r.Name, Own: true, Match: r.Match, Origins: r.Origins}
 	out.Redirect = &ir.Redirect{HTTPS: true, Port: port, Code: http.StatusPermanentRedirect}
 	out.Match.Headers = slices.Concat(r.Match.Headers, conditions, []ir.ValueMatch{notHTTPS})
 	if !x.port.overwritesProto {

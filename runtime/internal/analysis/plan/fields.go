@@ -292,7 +292,7 @@ var fields = map[string]field{
 
 // notWalked lists the fields that have code of their own, or are not settings. The tests give the reasons for the latter.
 var notWalked = map[string]string{
-	"Route":              "Name Match Forward Rule Defaults Split Policies Filters Features Origins Sources",
+	"Route":              "Name Match Forward Rule Defaults Split Policies Filters Features Origins Sources ClearText",
 	"Forward":            "Clusters TimeoutMillis",
 	"WeightedCluster":    "Cluster Weight",
 	"Mirror":             "Origins",
@@ -309,8 +309,8 @@ var notWalked = map[string]string{
 	"OIDCDiscovery":      "URLs",
 	"SessionPersistence": "Group",
 	"Listener":           "Name BindPort TLSInspector Chains Origins",
-	"FilterChain":        "Name TCP Origins Sources",
-	"HTTPChain":          "RouteConfig Label Filters",
+	"FilterChain":        "Name TCP PublicPort Origins Sources",
+	"HTTPChain":          "RouteConfig Label Filters KeepsClaimedProto",
 	"TCPChain":           "StatPrefix Clusters AccessLogs Features Listener",
 	"HTTPSettings":       "Origins Sources",
 	"AccessLog":          "Origins",

@@ -36,7 +36,10 @@ func TestEachEditNamesItsFieldAndOnlyItsObjects(t *testing.T) {
 		{"guard fails open", "asked", "{http:", "{failOpen: true, http:", []string{"chancery.slot/step0.failureModeAllow: (unset) -> true: HTTPRoute/shop/asked"}},
 		{"audience", "token", "[a]", "[b]", []string{"chancery.slot/jwt.providers[*].audiences: (hidden) -> (hidden): HTTPRoute/default/token"}},
 		{"log level", "plain", "", routeWith("shop", "plain", "accessLog: {level: 'Off'}"), []string{"metadata[chancery.log]: (unset) -> (hidden): HTTPRoute/shop/plain"}},
-		{"missing Secret", "basic", "name: users", "name: absent", []string{"action: forwards -> responds with 503: HTTPRoute/shop/basic"}},
+		{"missing Secret", "basic", "name: users", "name: absent", []string{
+			"action: forwards -> responds with 503: HTTPRoute/shop/basic",
+			"action: redirects -> (no route): HTTPRoute/shop/basic",
+		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -87,6 +90,8 @@ func TestTextGroupsEqualChangesAndNamesErrors(t *testing.T) {
 	testenv.Same(t, "exit code", code, 1)
 	testenv.Same(t, "output", out, `This version changes 5 routes of 2 teams.
   ~ forwards -> responds with 503    HTTPRoute/shop/basic
+      error in RoutePolicy/shop/basic: the Secret shop/absent was not found
+  ~ redirects -> (no route)          HTTPRoute/shop/basic
       error in RoutePolicy/shop/basic: the Secret shop/absent was not found
   ~ route.timeout: 0s -> 7s          HTTPRoute/default/token, HTTPRoute/shop/office, HTTPRoute/shop/plain and 1 more
 Not compared: Secrets, fetched keys, discovered URLs, endpoints, the bootstrap, and Envoy itself.

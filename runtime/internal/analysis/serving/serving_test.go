@@ -314,7 +314,7 @@ func TestRouteNamesAPolicyOfAnotherInstallation(t *testing.T) {
 		return strings.Replace(text, "metadata: {", "metadata: {annotations: {"+annotation+"}, ", 1)
 	}
 	route := base + annotated(mapping("m", "a.test", "/", ""), "chancery.dev/route-policies: p")
-	policy := annotated(objecttest.Manifest("RoutePolicy", "p", "ipAllow: [192.0.2.0/24]"), installation.Annotation+": blue")
+	policy := annotated(objecttest.Manifest("RoutePolicy", "p", "timeouts: {request: 5s}"), installation.Annotation+": blue")
 	without, compiler := load(t, route), config(t).NewCompiler()
 	ignored := without.Derive(nil, nil, installation.Scope{IgnoreOthers: true}.Select(load(t, policy)).Findings())
 	for i, s := range []*snapshot.Snapshot{without, ignored, without} {

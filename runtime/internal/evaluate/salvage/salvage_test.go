@@ -50,7 +50,7 @@ func TestReplacementClosesTheTargetsThatWereMeant(t *testing.T) {
 		{"targetSelectors: [{matchLabels: 7}]", ""},
 		{"targetSelectors: [{hosts: [a.test]}]", ""},
 	} {
-		want := v1alpha1.RoutePolicySpec{TargetRefs: []v1alpha1.TargetRef{}, IPDeny: []string{"0.0.0.0/0", "::/0"}}
+		want := v1alpha1.RoutePolicySpec{TargetRefs: []v1alpha1.TargetRef{}, IPAllow: []string{"0.0.0.0/32"}, IPDeny: []string{"0.0.0.0/0", "::/0"}}
 		if err := yaml.UnmarshalStrict([]byte(c.meant), &want); err != nil {
 			t.Fatal(err)
 		}
