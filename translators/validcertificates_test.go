@@ -38,7 +38,8 @@ func TestValidCertificatesTakePrecedence(t *testing.T) {
 	const short, long = 10 * time.Minute, 24 * time.Hour
 	base := ingressBase + manifestOf("GatewayClass", "c", "controllerName: chancery.dev/gateway-controller") +
 		secret("app", "short", short, "a.test") + secret("app", "long", long, "a.test") + secret("app", "foreign", long, "b.test") +
-		secret("other", "short", short, "a.test") + secret("other", "wildcard", long, "*.test") + secret("app", "wildcard", long, "*.test")
+		secret("other", "short", short, "a.test") + secret("other", "wildcard", long, "*.test") + secret("app", "wildcard", long, "*.test") +
+		secret("app", "nameless", short)
 	listener := func(binding string) string {
 		return manifestOf("Listener", "https", "port: 8443, protocol: HTTPS, securityModel: XFP, hostBinding: {namespace: {from: "+binding+"}}")
 	}
@@ -64,6 +65,7 @@ func TestValidCertificatesTakePrecedence(t *testing.T) {
 		{"the listener does not select the valid one", listener("SELF") + claim("a", "short") + claim("other/b", "wildcard"), "app/short", "app/short"},
 		{"one Ingress", all + claim("a", "short", "long"), "app/short", "app/long"},
 		{"a host that tls does not list", all + secured("a", "nginx", "'?'", "short", "long"), "app/short", "app/long"},
+		{"no host, and no DNS name", all + secured("a", "chancery", "", "nameless") + secured("other/b", "chancery", "", "wildcard"), "app/nameless", "other/wildcard"},
 		{"a Host", all + manifestOf("Host", "a", "hostname: a.test, tlsSecret: {name: short}") + claim("other/b", "wildcard"), "app/short", "app/short"},
 		{"a listener", gateway("short", "wildcard"), "app/short app/wildcard", "app/wildcard"},
 		{"a listener with other names", gateway("short", "foreign"), "app/short app/foreign", "app/short app/foreign"},

@@ -9,19 +9,20 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// ValidNames returns the DNS names of a certificate, or nil if it is not valid at that time. leaf may be nil.
+// ValidNames returns the hosts that a certificate can serve, or nil if it is not valid at that time. leaf may be nil. They are its
+// DNS names, and the host "*", which needs none: its clients may connect by IP address.
 func ValidNames(leaf *x509.Certificate, now time.Time) []string {
 	if leaf == nil || now.Before(leaf.NotBefore) || now.After(leaf.NotAfter) {
 		return nil
 	}
-	return leaf.DNSNames
+	return slices.Concat(leaf.DNSNames, []string{"*"})
 }
 
-// Covers reports whether the names of a certificate include a host, which can be a wildcard. Any name is enough for the host "*".
+// Covers reports whether the result of ValidNames includes a host, which can be a wildcard.
 func Covers(names []string, host string) bool {
 	_, parent, _ := strings.Cut(host, ".")
 	return slices.ContainsFunc(names, func(name string) bool {
-		return host == "*" || strings.EqualFold(name, host) || strings.EqualFold(name, "*."+parent)
+		return strings.EqualFold(name, host) || strings.EqualFold(name, "*."+parent)
 	})
 }
 
@@ -36,10 +37,11 @@ func WithoutReplaced(secrets []*ir.Secret, now time.Time) []*ir.Secret {
 	for _, s := range secrets {
 		leaf := ir.FirstCertificate(s.Certificate)
 		switch names := ValidNames(leaf, now); {
-		case names != nil, leaf == nil:
-			valid = append(valid, names...)
+		case leaf == nil:
 		case leaf.DNSNames == nil: // Envoy then selects by the common name, which clients reject.
 			invalid[s] = []string{leaf.Subject.CommonName}
+		case names != nil:
+			valid = append(valid, names...)
 		default:
 			invalid[s] = leaf.DNSNames
 		}
