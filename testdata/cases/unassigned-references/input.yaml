@@ -40,3 +40,8 @@
 {apiVersion: getambassador.io/v3alpha1, kind: Host, metadata: {name: secure, namespace: sandbox}, spec: {hostname: secure.test, tlsSecret: {name: cert, namespace: shop}}}
 ---
 {apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: platform, namespace: default}, spec: {hostname: platform.test, prefix: /, service: web.shop}}
+---
+{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: pod, namespace: sandbox}, spec: {hostname: sandbox.test, prefix: /pod/, service: web-0.web.shop}}
+---
+# This public name only ends like the tenant's namespace.
+{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: external, namespace: sandbox}, spec: {hostname: sandbox.test, prefix: /external/, service: www.example.shop}}

@@ -46,6 +46,9 @@ func (r referrer) checkBackend(c *ir.Cluster) (backend, *violation) {
 
 func (r referrer) checkDestination(d backend) *violation {
 	const field = "spec.backends"
+	if r.tenant == nil && (resolver{r.grants, r.view}).isPublicName(d) {
+		return nil
+	}
 	var v *violation
 	if r.tenant == nil {
 		v = r.checkUnassigned(d.service)

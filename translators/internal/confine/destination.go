@@ -64,6 +64,12 @@ func (r resolver) isNamespace(namespace, service string) bool {
 	return r.grants.Mentions(namespace) || r.view.Get(snapshot.KindNamespace, "", namespace) != nil || r.view.Service(namespace, service) != nil
 }
 
+// isPublicName tells a name such as "shop.example.dev" from the pod "shop" of the Service "example" in a namespace "dev". A name
+// with two labels counts as a Service even if that is missing, because a team's files seldom have the Services of other teams.
+func (r resolver) isPublicName(d backend) bool {
+	return d.short() && d.Pod != "" && r.service(d) == nil
+}
+
 // service returns the backend's Service, or nil.
 func (r resolver) service(d backend) *snapshot.Service {
 	if !d.local() {
