@@ -46,6 +46,7 @@ func TestChartDefaults(t *testing.T) {
 		{"autoscaling: {enabled: true}", "HorizontalPodAutoscaler", "chancery", "cpu !memory"},
 
 		{"{}", "IngressClass", "chancery", `adopt-classless":"false"`},
+		{"ingressClassResource: null", "Deployment", "chancery", period + "65"},
 		{"test: {enabled: true}", "Pod", "chancery-test-ready", `"runAsNonRoot":true RuntimeDefault "allowPrivilegeEscalation":false "drop":["ALL"]`},
 		{"daemonSet: true", "PodDisruptionBudget", "chancery", `"minAvailable":1`},
 		{"{daemonSet: true, podDisruptionBudget: {maxUnavailable: 1}, mode: split, pools: {p: {}}}", "PodDisruptionBudget", "chancery-pool-p", "maxUnavailable"},
