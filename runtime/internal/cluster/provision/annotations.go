@@ -31,6 +31,8 @@ var networkSuffix = regexp.MustCompile(`[-/](` + strings.Join([]string{
 
 const (
 	betaPrefix      = "service.beta.kubernetes.io/"
+	awsInternal     = betaPrefix + "aws-load-balancer-internal"
+	awsScheme       = betaPrefix + "aws-load-balancer-scheme"
 	hetznerLocation = "load-balancer.hetzner.cloud/location"
 	hetznerZone     = "load-balancer.hetzner.cloud/network-zone"
 )
@@ -117,5 +119,12 @@ func (p *Provisioner) annotations(template, current *corev1.Service, want ir.Gat
 		delete(out, hetznerZone)
 	}
 	maps.Copy(out, want.Annotations)
+	// The AWS Load Balancer Controller prefers the scheme, so an inherited one would publish a private Gateway. Without a scheme,
+	// an existing load balancer would stay public.
+	asksForInternal := mayRestrict(out, awsInternal) && !mayRestrict(template.Annotations, awsInternal)
+	inheritsScheme := out[awsScheme] != "" && want.Annotations[awsScheme] == ""
+	if asksForInternal && inheritsScheme {
+		out[awsScheme] = "internal"
+	}
 	return out, nil
 }

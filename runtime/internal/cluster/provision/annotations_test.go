@@ -70,3 +70,23 @@ func TestUngrantedAnnotationNeverWidensTheNetwork(t *testing.T) {
 		}
 	}
 }
+
+func TestInheritedSchemeDoesNotPublishAPrivateGateway(t *testing.T) {
+	t.Parallel()
+	type entries = map[string]string
+	public := entries{awsScheme: "internet-facing"}
+	for name, c := range map[string]struct {
+		main, gateway entries
+		scheme        string
+	}{
+		"a private Gateway":      {main: public, gateway: entries{awsInternal: "true"}, scheme: "internal"},
+		"a public Gateway":       {main: public, gateway: entries{awsInternal: "false"}, scheme: "internet-facing"},
+		"the Gateway's scheme":   {main: public, gateway: entries{awsInternal: "true", awsScheme: "internet-facing"}, scheme: "internet-facing"},
+		"no scheme is inherited": {gateway: entries{awsInternal: "true"}},
+	} {
+		got, err := new(Provisioner).annotations(annotated(c.main), nil, ir.GatewayService{Annotations: c.gateway})
+		if err != nil || got[awsScheme] != c.scheme {
+			t.Errorf("%s: got %v (%v), want the scheme %q", name, got, err, c.scheme)
+		}
+	}
+}
