@@ -55,7 +55,8 @@ func parse(t testing.TB, file, text string) (objects []*snapshot.Object, sourceD
 			objects = append(objects, o)
 			for _, a := range manifest.Annotations(o) {
 				if a.Err != nil {
-					t.Fatalf("%s: %v", file, a.Err)
+					sourceDiagnostics = append(sourceDiagnostics, *a.Err)
+					continue
 				}
 				inner, ds := api.DecodeAll(a.JSON, snapshot.Source{Position: a.Position, Text: a.Text}, o)
 				objects, sourceDiagnostics = append(objects, inner...), append(sourceDiagnostics, ds...)
