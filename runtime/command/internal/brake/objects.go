@@ -3,6 +3,7 @@ package brake
 import (
 	"context"
 	"encoding/json"
+	"net/http"
 	"reflect"
 	"slices"
 	"time"
@@ -41,11 +42,20 @@ func mayAddGuard(o, stored *snapshot.Object) bool {
 		return true
 	}
 	keepsTargets := slices.Equal(now.TargetRefs, was.TargetRefs) && reflect.DeepEqual(now.TargetSelectors, was.TargetSelectors)
+	wasBlocking := keepsTargets && blocksRequests(was)
+	if blocksRequests(now) && !wasBlocking {
+		return true
+	}
 	return slices.ContainsFunc(v1alpha1.Fields, func(f v1alpha1.Field) bool {
 		isGuard := f.Class == v1alpha1.ClassGuard && f.IsSet(now)
 		appliedBefore := keepsTargets && f.IsSet(was)
 		return isGuard && !appliedBefore
 	})
+}
+
+// blocksRequests reports whether a RoutePolicy uses its response as a guard, such as 403 for /metrics.
+func blocksRequests(spec *v1alpha1.RoutePolicySpec) bool {
+	return spec.Response != nil && spec.Response.Status >= http.StatusBadRequest && spec.Response.Status < http.StatusInternalServerError
 }
 
 const (
