@@ -60,6 +60,8 @@ func TestGuardAnnotationClosesOrWarns(t *testing.T) {
 		{"ignored allow list", "", map[string]string{allowList: "10.0.0.0/8", IgnoreKey: allowList}, passes},
 		{"rate limit", "", map[string]string{nginx + "limit-rps": "5"}, warns},
 		{"setting of a login", "", map[string]string{nginx + "auth-response-headers": "x-user"}, warns},
+		{"realm without a login", "", map[string]string{"haproxy.org/auth-realm": "staff"}, warns},
+		{"action without a login", "", map[string]string{alb + "auth-on-unauthenticated-request": "authenticate"}, warns},
 		{"login that is off", "", map[string]string{alb + "auth-type": "none", alb + "auth-idp-oidc": "{}"}, warns},
 		{"certificates that are off", "", map[string]string{nginx + "auth-tls-verify-client": "off", nginx + "auth-tls-secret": "ca"}, warns},
 		{"adopted from its product", "openshift.io/ingress-to-route", map[string]string{allowList: "10.0.0.0/8"}, closes},

@@ -93,8 +93,11 @@ func rejectsAlone(o *snapshot.Object, key string) bool {
 		return true
 	}
 	isLoginOff := hasLoginType && isTurnedOff(name, loginType)
-	return !isLoginOff && !containsAny(name, "header", "cache", "cookie", "keepalive", "method", "redirect", "session", "scope")
+	return !isLoginOff && !containsAny(name, loginSettings...)
 }
+
+// loginSettings are parts of the names of auth-* annotations that request no login themselves.
+var loginSettings = []string{"header", "cache", "cookie", "keepalive", "method", "redirect", "session", "scope", "realm", "unauthenticated"}
 
 // strengthOf judges an annotation by its name. A plugin, middleware or snippet can be anything, so it counts as a login.
 func strengthOf(key string) ir.GuardStrength {
