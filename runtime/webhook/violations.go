@@ -97,7 +97,11 @@ func (w *workspace) caused(ctx context.Context, e Edit, r *translators.Result, o
 		return nil, nil
 	}
 	released, err := w.violationsOfRemovedTargets(ctx, e.Object)
+	if err != nil {
+		return nil, err
+	}
 	found = slices.DeleteFunc(found, func(d snapshot.Diagnostic) bool { return released[problem.ViolationKeyOf(&d)] })
+	found, err = w.withoutHiddenViolations(ctx, e, r, found)
 	for i := range found {
 		found[i] = blame(e.Object, found[i])
 	}

@@ -182,3 +182,23 @@ func TestRouteIsAdmittedBeforeTheGuardThatReplacesItsAnnotation(t *testing.T) {
 	c.store(httpRoutes.guard("admin"))
 	c.serves(8081, "/admin/", "admin")
 }
+
+func TestGuardCanBeCorrectedDespiteAReportedViolationOfItsRoute(t *testing.T) {
+	t.Parallel()
+	const office = "ipAllow: [192.0.2.0/24]"
+	rule := "package chancery.route.rule\n" + `deny contains "old" if input.route.action == "forward"
+deny contains "too slow" if input.route.timeout_ms > 60000`
+	for _, api := range routeAPIs {
+		for name, mistake := range map[string]string{"field": "ipAlow: [192.0.2.0/24]", "value": "ipAllow: [192.0.2.0/33]"} {
+			t.Run(api.kind+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				c := newCluster(t, policyWith(fmt.Sprintf("onDeny: report, rego: %q", rule)), api.route("name: admin, namespace: shop", "/admin/"))
+				invalid := api.routePolicy("p", mistake, "admin")
+				c.apply(invalid, "")
+				c.serves(api.port, "/admin/x", "503")
+				c.expect(api.routePolicy("p", office, "admin"), invalid, true, "old")
+				c.expect(api.routePolicy("p", office+", timeouts: {request: 90s}", "admin"), invalid, false, "too slow")
+			})
+		}
+	}
+}
