@@ -10,7 +10,7 @@ import (
 
 // outputSettings are the flags that change the output of compile for settingsInput.
 var outputSettings = []string{
-	"--traffic-attribution", "--route-metrics", "--bind-address=::", "--admin-port=18001", "--ready-port=18006", "--health-port=18877", "--publish-diagnostics=false",
+	"--traffic-attribution", "--route-metrics", "--bind-address=::", "--admin-port=18001", "--ready-port=18006", "--health-port=18877", "--publish-diagnostics",
 	"--max-connections=100", "--envoy-max-heap-mib=64", "--request-headers-timeout=5s", "--tls-handshake-timeout=5s",
 	"--statsd --statsd-host=127.0.0.1", "--statsd --statsd-host=127.0.0.1 --dogstatsd --statsd-entity-id=pod --statsd-flush-interval=5s",
 	"--gateway-addresses=127.9.0.0/24", "--external-name-backends", "--adopt-gateway-classes=other", "--adopt-ingress-classes=nginx",

@@ -1,6 +1,7 @@
 package webhook
 
 import (
+	"bytes"
 	"crypto/hmac"
 	"crypto/sha256"
 	"crypto/x509"
@@ -28,6 +29,9 @@ type tokens struct {
 	mu sync.Mutex
 	// key signs tokens. All replicas derive it from the CA's key, so each accepts a new token before it has read it.
 	key []byte
+	// previousKey works until previousEnd, because a configuration can have a token of it that this replica has not read yet.
+	previousKey []byte
+	previousEnd time.Time
 	// stored has the time at which a configuration last had each token. A stored token does not expire, so reviews do not fail
 	// while the configurations cannot be updated.
 	stored map[[sha256.Size]byte]time.Time
@@ -43,7 +47,11 @@ func (t *tokens) deriveKey(a *Authority) error {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.key = private
+	if !bytes.Equal(t.key, private) {
+		t.previousKey = t.key
+		t.previousEnd = a.now().Add(tokenGrace)
+		t.key = private
+	}
 	return nil
 }
 
@@ -51,22 +59,28 @@ func (t *tokens) deriveKey(a *Authority) error {
 func (t *tokens) issue(at time.Time) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.key == nil {
+	return sign(t.key, at)
+}
+
+func sign(key []byte, at time.Time) string {
+	if key == nil {
 		return ""
 	}
-	mac := hmac.New(sha256.New, t.key)
+	mac := hmac.New(sha256.New, key)
 	fmt.Fprint(mac, "webhook path ", at.Unix())
 	return fmt.Sprintf("%d-%x", at.Unix(), mac.Sum(nil)[:16])
 }
 
 // accepts reports whether a caller with the token gets a review.
 func (t *tokens) accepts(token string, now time.Time) bool {
-	issued, isCurrent := issueTime(token, now)
-	if isCurrent && hmac.Equal([]byte(token), []byte(t.issue(issued))) {
-		return true
-	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	issued, isCurrent := issueTime(token, now)
+	isSignedBy := func(key []byte) bool { return isCurrent && hmac.Equal([]byte(token), []byte(sign(key, issued))) }
+	isOfPreviousKey := now.Before(t.previousEnd) && isSignedBy(t.previousKey)
+	if isSignedBy(t.key) || isOfPreviousKey {
+		return true
+	}
 	_, isStored := t.stored[sha256.Sum256([]byte(token))] // With hashes, the time of a look-up reveals nothing about a token.
 	return isStored
 }
