@@ -39,7 +39,7 @@ func TestHelm4UpgradesSplitModeAndRollsBack(t *testing.T) {
 	u.pod.awaitResponse(startupPath, 200, "web") // The first control plane is ready before the Gateway has its port.
 	u.startClients()
 
-	u.expectChangesOfThisRelease("--policies", "deployed")
+	u.expectChanges(changesOfThisRelease, "--policies", "deployed")
 
 	values, err := filepath.Abs(productionValues)
 	u.check(err)

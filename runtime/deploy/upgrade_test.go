@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -50,23 +51,24 @@ const upgradedRoute = `
 
 // changedRoutes get another configuration in this release. No client requests them.
 const changedRoutes = `
-{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: upload, namespace: shop},
- spec: {parentRefs: [{name: public, namespace: chancery}], rules: [{matches: [{path: {value: /upload}}], backendRefs: [{name: web, port: 80}]}]}}
+{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: api, namespace: shop},
+ spec: {parentRefs: [{name: public, namespace: chancery}], rules: [{matches: [{path: {value: /api}}], backendRefs: [{name: web, port: 80}]}]}}
 ---
-{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: upload, namespace: shop},
- spec: {targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: upload}], bodyLimit: {maxBytes: 1048576, buffer: true}}}
----
-{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: mirrored, namespace: shop},
- spec: {parentRefs: [{name: public, namespace: chancery}], rules: [{matches: [{path: {value: /mirrored}}], backendRefs: [{name: web, port: 80}],
-  filters: [{type: RequestMirror, requestMirror: {backendRef: {name: web, port: 80}}}]}]}}
+{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: api, namespace: shop},
+ spec: {targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: api}], cors: {allowOrigins: ["https://shop.test"]}}}
 `
 
 // changesOfThisRelease are the lines of diff --running for the whole site. Each needs a row in the change log.
 var changesOfThisRelease = []string{
-	"This version changes 2 routes of 1 team.",
-	"~ requestBodyBufferLimit: 2097152 -> 65536 HTTPRoute/shop/upload",
-	"~ route.requestMirrorPolicies[0].requestHeadersMutations: (unset) -> (set) HTTPRoute/shop/mirrored",
+	"This version changes 1 route of 1 team, and 1 listener.",
+	"~ earlyHeaderMutationExtensions: (unset) -> (set) Gateway/chancery/public",
+	"~ httpFilters[chancery.underscores]: (unset) -> (set) Gateway/chancery/public",
+	"~ responseHeadersToRemove: (unset) -> access-control-allow-origin, access-control-allow-credentials HTTPRoute/shop/api",
+	"! connections drain on 1 listener: gateway-chancery-public-4acafab06a3f-80",
 }
+
+// changeOfDefaultLog is a further line, unless the access log has traffic attribution.
+const changeOfDefaultLog = "~ accessLog[envoy.access_loggers.file].logFormat.textFormatSource.inlineString: changed, value hidden Gateway/chancery/public"
 
 // startupPath is requested until the first pod serves the site, so its logged responses can differ.
 const startupPath = "/cart/startup"
@@ -95,9 +97,9 @@ func TestHelm4UpgradesFromThePreviousReleaseAndRollsBack(t *testing.T) {
 	expectText(t, u.run("chancery replay", 1), " fails: ", "HTTPRoute/shop/cart", "!HTTPRoute/shop/admin", " 0 undecided")
 	expectText(t, u.diffRunning(1), "~ forwards -> ", "the path is retired")
 	u.write("policies/chancery/retired/data.yaml", "paths: [/basket]")
-	expectText(t, u.run("chancery check", 0), "4 routes checked", "!INCOMPLETE")
+	expectText(t, u.run("chancery check", 0), "3 routes checked", "!INCOMPLETE")
 	expectText(t, u.run("chancery replay", 0), " 0 changed", " 0 undecided")
-	u.expectChangesOfThisRelease()
+	u.expectChanges(slices.Insert(slices.Clone(changesOfThisRelease), 1, changeOfDefaultLog))
 
 	// Helm 4 uses server-side apply, so it would report a conflict for a field that Chancery writes too.
 	var caBundle string
@@ -304,7 +306,7 @@ func (u *upgradeCluster) diffRunningCommand(flags []string) string {
 	return strings.Replace(u.manualCommand("curl", flags), "localhost:8001", fmt.Sprint("127.0.0.1:", u.pod.admin), 1)
 }
 
-func (u *upgradeCluster) expectChangesOfThisRelease(flags ...string) {
+func (u *upgradeCluster) expectChanges(want []string, flags ...string) {
 	u.t.Helper()
 	var lines []string
 	for line := range strings.Lines(u.execute(u.diffRunningCommand(flags)+" 2>/dev/null", 0)) {
@@ -312,7 +314,7 @@ func (u *upgradeCluster) expectChangesOfThisRelease(flags ...string) {
 			lines = append(lines, strings.Join(strings.Fields(line), " "))
 		}
 	}
-	testenv.EqualLines(u.t, lines, changesOfThisRelease...)
+	testenv.EqualLines(u.t, lines, want...)
 }
 
 // awaitNoDifference passes no setting, so the command must inherit them all from a pod of this version.
