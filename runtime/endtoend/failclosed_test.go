@@ -38,6 +38,8 @@ type injection struct {
 	drops bool
 	// harmless is set if the broken part cannot be meant to reject a request, so that no previous version is needed.
 	harmless bool
+	// holdsTargets is set if the fault adds a reference without a match, so that the policy releases none of its former targets.
+	holdsTargets bool
 }
 
 // appending adds lines to the spec, by kind.
@@ -71,7 +73,7 @@ var (
 		{stage: "syntax of a traffic setting", harmless: true, apply: appending("RoutePolicy", "timeouts: {request: 45s")},
 		{stage: "traffic setting", harmless: true, apply: appending("RoutePolicy", "loadBalancer: {type: Random}")},
 		{stage: "allowed entry", harmless: true, apply: replacing("ipAllow: [", "ipAllow: [192.0.2.0/33, ", "ip_allow: [", "ip_allow: [{peer: 192.0.2.x}, ")},
-		{stage: "target", harmless: true, apply: replacing("{group: gateway.networking.k8s.io, kind: ", "{group: gateway.networking.k8s.io, kind: X")},
+		{stage: "target", harmless: true, holdsTargets: true, apply: replacing("{group: gateway.networking.k8s.io, kind: ", "{group: gateway.networking.k8s.io, kind: X")},
 		{stage: "schema of a guard", drops: true, apply: replacing("cert_required: true", "cert_required: yes please", "action: Reject", "action: Rejct", "tlsSecret: {name: cert}", "tlsSecret: cert")},
 		{stage: "front end", apply: appending("Mapping", "priority: urgent", "Module", "  retry_policy: {retry_on: never}", "HTTPRoute", "  timeouts: {request: soon}",
 			"Ingress", `- {host: "not a host", http: {paths: [`+toService("/z", "Prefix", "web", "number: 80")+"]}}")},
@@ -131,6 +133,8 @@ type expectation struct {
 	covers func(visit) bool
 	// keepsPrevious is set while the previous version is expected to be served.
 	keepsPrevious bool
+	// held, if set, reports whether a request belongs to a former target that the policy does not release.
+	held func(visit) bool
 }
 
 // coverage returns the requests that the edited object routes, or that the strictest object in its place would reject.
@@ -153,16 +157,35 @@ func (e edit) coverage(t *testing.T, before, after *ir.Program) func(visit) bool
 			return slices.ContainsFunc(v.reaches(after), func(o ir.Origin) bool { return !strings.Contains(e.intended[o.Kind+"/"+o.Name], "bypass_auth") })
 		}
 	case "RoutePolicy":
-		lines := strings.Split(strings.TrimSpace(e.intended[e.id]), "\n")
-		lines[len(lines)-1] = "  ipDeny: [127.0.0.1, 127.0.0.2]\n"
-		strictest := compile(strings.Join(lines, "\n"))
+		strictest := compile(denyingAll(e.intended[e.id]))
 		return func(v visit) bool { return v.reaches(strictest()) == nil }
 	}
 	return needs
 }
 
+// denyingAll replaces the setting of a generated RoutePolicy with a guard that rejects every client.
+func denyingAll(policy string) string {
+	lines := strings.Split(strings.TrimSpace(policy), "\n")
+	lines[len(lines)-1] = "  ipDeny: [127.0.0.1, 127.0.0.2]\n"
+	return strings.Join(lines, "\n")
+}
+
+// heldRequests returns the requests that the previous policy guarded and the intended one does not cover, or nil if none are held.
+func (e edit) heldRequests(t *testing.T, covers func(visit) bool) func(visit) bool {
+	policy := e.previous[e.id]
+	hadGuard := policy != "" && !strings.Contains(policy, "retry:")
+	if !e.holdsTargets || !hadGuard {
+		return nil
+	}
+	strictest := newControlPlane(t, "", nil).serve(e.previous.with(e.id, denyingAll(policy)).load(t))
+	return func(v visit) bool { return v.reaches(strictest) == nil && !covers(v) }
+}
+
 // mayStop reports whether the fault excuses the failure of a request that the previous and the intended configuration serve.
 func (e expectation) mayStop(v visit) bool {
+	if e.held != nil && e.held(v) {
+		return true
+	}
 	return !e.harmless && !e.keepsPrevious && e.covers(v) || e.outlived != nil && v.reaches(e.outlived) == nil
 }
 
@@ -205,6 +228,7 @@ func TestErrorsNeitherOpenNorStopRequests(t *testing.T) {
 			running := newControlPlane(t, state, nil)
 			previous, intended := running.serve(e.previous.load(t)), newControlPlane(t, "", nil).serve(e.intended.load(t))
 			want := expectation{edit: e, before: previous, after: intended, covers: e.coverage(t, previous, intended)}
+			want.held = e.heldRequests(t, want.covers)
 			if want.outlived = intended; e.previous["RoutePolicy/p0"]+e.previous["RoutePolicy/p1"] != "" {
 				direct := newControlPlane(t, "", nil)
 				direct.serve(e.previous.load(t))
@@ -218,6 +242,7 @@ func TestErrorsNeitherOpenNorStopRequests(t *testing.T) {
 					want.keepsPrevious = !e.drops && e.previous[e.id] != "" && !tooOpen
 				case "new pod":
 					want.keepsPrevious = false
+					want.held = nil // It does not know the former targets.
 				}
 				want.check(t, s, mode, served, c.result.Diagnostics)
 			}
