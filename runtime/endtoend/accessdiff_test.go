@@ -10,12 +10,24 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/simulator"
 )
 
 func runCommand(t testing.TB, args ...string) (code int, stdout, stderr string) {
 	var out, errs bytes.Buffer
 	code = command.Run(t.Context(), append([]string{"chancery"}, args...), strings.NewReader(""), &out, &errs)
 	return code, out.String(), errs.String()
+}
+
+// respellsAdmittedRequest reports whether the visit is rejected only as another spelling of a request that the same client may
+// send. GET /A is rejected beside a guarded /a only while a wider route lacks the guard. Removing that route gives no client more access.
+func (v visit) respellsAdmittedRequest(p *ir.Program) bool {
+	if simulator.Simulate(p, v.Request).Outcomes[0].Route != ir.AmbiguousRouteName {
+		return false
+	}
+	v.Path = strings.ToLower(v.Path)
+	return v.reaches(p) != nil
 }
 
 // TestAccessDiffAgreesWithTheSimulator confirms every example request, and looks for widenings that the report missed.
@@ -56,7 +68,7 @@ func TestAccessDiffAgreesWithTheSimulator(t *testing.T) {
 			if v.TLS && s.IntN(4) == 0 {
 				v.SNI = s.pick("", "a.test", "c.test")
 			}
-			if through := v.reaches(now); through != nil && v.reaches(old) == nil {
+			if through := v.reaches(now); through != nil && v.reaches(old) == nil && !v.respellsAdmittedRequest(old) {
 				if probed++; !slices.ContainsFunc(report.Changes, func(c access.Change) bool { return slices.Contains(through, c.Route[0]) }) {
 					t.Errorf("seed %d: missed %#v through %v", seed, v, through)
 					break

@@ -44,8 +44,8 @@
 //  2. The meaning of "weaker": guards.go, then features.go, authorization.go, exemptions.go, addresses.go, tls.go,
 //     restrictedpaths.go, policychanges.go and patches.go.
 //  3. Closing requests: closing.go and narrow.go. selector.go and area.go find requests to close without a second program.
-//  4. Reports: report.go, describe.go and newroutes.go. For backend paths: rewrite.go, backends.go and backendpaths.go.
-//     removed.go uses the comparison to find what answers the requests of a deleted route.
+//  4. Reports: report.go, describe.go, newroutes.go and spellings.go. For backend paths: rewrite.go, backends.go and
+//     backendpaths.go. removed.go uses the comparison to find what answers the requests of a deleted route.
 //  5. The solver, which knows nothing about guards: condition.go, solver.go and automaton.go.
 //
 // The other files hold indexes, caches and the text of reports.

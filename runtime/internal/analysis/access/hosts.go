@@ -243,7 +243,11 @@ func (at *site) confirm(s *solver, scope []condition, exclude func(request) []co
 	base, next := at.tables.base.rules[at.candidate.base], at.rule()
 	domains := []condition{at.hosts.base.condition(at.domains.base), at.hosts.next.condition(at.domains.next)}
 	name := cmp.Or(base.host, next.host, requiredHost(domains...))
-	required := slices.Concat(domains, next.on(name), base.on(name), scope, belowPrefix(at.candidate.prefix))
+	ofBase := base.on(name)
+	if at.candidate.isRespelled {
+		ofBase = inAnySpelling(ofBase)
+	}
+	required := slices.Concat(domains, next.on(name), ofBase, scope, belowPrefix(at.candidate.prefix))
 	for _, c := range required[len(domains):] {
 		if requiresOtherHost(c, domains) {
 			return nil, impossible
@@ -279,6 +283,16 @@ func (at *site) intercepted(s *solver, r request) []condition {
 	}
 	if earlier := at.tables.next.intercepted(s, r, at.candidate.next); earlier != nil {
 		return earlier
+	}
+	if earlier := at.interceptedInBaseline(s, r); earlier != nil {
+		return earlier
+	}
+	return at.tables.next.rejected(s, r, at.candidate.next, at.conn.next.strippedPort())
+}
+
+func (at *site) interceptedInBaseline(s *solver, r request) []condition {
+	if at.candidate.isRespelled {
+		return at.tables.base.unlessRejected(s, r, at.conn.base.strippedPort())
 	}
 	return at.tables.base.intercepted(s, r, at.candidate.base)
 }

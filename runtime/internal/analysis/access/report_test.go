@@ -46,7 +46,7 @@ func TestDiffComparesBackendPaths(t *testing.T) {
 		"only other methods":        {mapping("site", "/", "method: GET"), static, assets("rewrite: /files/"), true, "exposed: POST "},
 		"only other hosts":          {mapping("site", "/", "hostname: b.test"), static, assets("rewrite: /files/"), true, "receives /files/"},
 		"guarded again":             {shop, "", mapping("m", "/m/", "") + mapping("ma", "/m/admin/", "rewrite: /admin/") + guard("Mapping", "ma", office), false, ""},
-		"another spelling":          {shop, "", mapping("m", "/m/", "case_sensitive: false") + own("Mapping", "m") + mapping("ma", "/m/admin/", "rewrite: /admin/") + guard("Mapping", "ma", office), true, "/M/admin/ "},
+		"a rejected spelling":       {shop, "", mapping("m", "/m/", "case_sensitive: false") + own("Mapping", "m") + mapping("ma", "/m/admin/", "rewrite: /admin/") + guard("Mapping", "ma", office), false, ""},
 		"same guards":               {shop + guard("Mapping", "assets", office), static, assets("rewrite: /admin/"), false, ""},
 		"uncovered route":           {shop + mapping("m", "/m/", "") + own("Mapping", "m"), mapping("ma", "/m/admin/", "rewrite: /static/"), "", true, admin},
 		"guarded by a pattern":      {mapping("site", "/", "") + mapping("p", "/v[0-9]/admin", "prefix_regex: true, "+asIs) + guard("Mapping", "p", office), static, assets("rewrite: /v"), true, "/assets/1/admin "},

@@ -16,6 +16,8 @@ type candidate struct {
 	base, next int // positions in the tables of a tablePair
 	// prefix limits the candidate to a path that was restricted, unless it is "".
 	prefix string
+	// isRespelled means that the requests are other spellings of the baseline rule's path, which the baseline rejects.
+	isRespelled bool
 }
 
 // tablePair is the comparison of two route tables, before hosts are considered.
@@ -109,6 +111,9 @@ func (c *Comparer) compareTables(conn *connection, was, now *ir.VirtualHost) *ta
 func (c *connection) compareRules(s *solver, was []*rule, now *ruleTable, positions []int) *tablePair {
 	// noRoute stands for Envoy's 404, so that every request has a baseline rule.
 	noRoute := &rule{total: true, conditions: conditions(&ir.Match{PathKind: ir.PathPrefix, Path: "/"}, "")}
+	if len(was) > 0 {
+		noRoute.rejections = was[len(was)-1].rejections
+	}
 	base := slices.Concat(c.lostNormalization(), was, []*rule{noRoute})
 	t := &tablePair{base: newRuleTable(base), next: now}
 	twins := make(map[string]int, len(base))
@@ -142,11 +147,14 @@ func (c *connection) compareRules(s *solver, was []*rule, now *ruleTable, positi
 				}
 				if w, ok := c.comparePair(t.base, base[b], route); ok {
 					w.NewRoute, w.PathMoved = isNew, moved
-					t.candidates = append(t.candidates, &candidate{w, b, n, ""})
+					t.candidates = append(t.candidates, &candidate{Widening: w, base: b, next: n})
 				}
 				for _, w := range c.compareRestrictions(base[b], route) {
-					t.candidates = append(t.candidates, &candidate{w, b, n, w.Weakenings[0].prefix})
+					t.candidates = append(t.candidates, &candidate{Widening: w, base: b, next: n, prefix: w.Weakenings[0].prefix})
 				}
+			}
+			if isNew {
+				t.candidates = append(t.candidates, c.respelled(t, n, route)...)
 			}
 		}
 		open.passed[r.key] = r.total

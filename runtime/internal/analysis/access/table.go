@@ -17,6 +17,8 @@ type ruleTable struct {
 	byOrigin map[ir.Origin][]*rule // see of
 	byPath   *ir.PathIndex[string] // see related
 	served   map[servedPath]bool   // see keeps
+	// rejections has the routes that reject other spellings; see rejected.
+	rejections *ruleTable
 	// matchesHosts means that some rule has a condition on the host.
 	matchesHosts bool
 }
@@ -163,6 +165,14 @@ func (t *ruleTable) of(route *ir.Route) []*rule {
 
 // intercepted returns the conditions of the first rule before the position that takes the request, or nil.
 func (t *ruleTable) intercepted(s *solver, r request, before int) []condition {
+	if i := t.first(s, r, before); i < before {
+		return onPath(t.rules[i].conditions)
+	}
+	return nil
+}
+
+// first returns the position of the first rule that takes the request, or before if no earlier rule does.
+func (t *ruleTable) first(s *solver, r request, before int) int {
 	host := r[hostField]
 	for _, i := range t.forPath(hostKey(host), r[pathField]) {
 		if i >= before {
@@ -175,10 +185,10 @@ func (t *ruleTable) intercepted(s *solver, r request, before int) []condition {
 		}
 		appliesToHost := e.host == "" || e.host == hostKey(host)
 		if appliesToHost && s.matches(onPath(e.on(hostKey(host))), r) {
-			return onPath(e.conditions)
+			return i
 		}
 	}
-	return nil
+	return before
 }
 
 // openRules tracks the baseline rules that requests can still reach while the next table is walked.
