@@ -5,8 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
+	"github.com/chancery-gateway/chancery/translators/simulator/simtest"
 )
 
 func TestGuardReachesOnlyTheRulesOfItsNamespace(t *testing.T) {
@@ -75,4 +77,40 @@ func TestRuleWithTooManyOverlapsFailsClosed(t *testing.T) {
 			t.Errorf("%s is served without the guard", request.Path)
 		}
 	}
+}
+
+const stripsShop = "{matches: [{path: {value: /shop}}], " + toWeb +
+	", filters: [{type: URLRewrite, urlRewrite: {path: {type: ReplacePrefixMatch, replacePrefixMatch: /}}}]}"
+
+// compileBeside compiles a rule with the guard "office", and the rules of another HTTPRoute.
+func compileBeside(t *testing.T, guarded string, others ...string) *translators.Result {
+	t.Helper()
+	return compileRoutes(t, servicesNamed("other")+routeOf("HTTPRoute", "admin", "rules: ["+guarded+"]")+
+		policyManifest("office", "HTTPRoute/admin", "ipAllow: [192.0.2.0/24]")+
+		routeOf("HTTPRoute", "others", "rules: ["+strings.Join(others, ", ")+"]"))
+}
+
+// expectGuards checks the result of guardingPolicies for each path, which can have a query.
+func expectGuards(t *testing.T, r *translators.Result, port uint32, want map[string]string) {
+	t.Helper()
+	for target, policies := range want {
+		request, err := simtest.Parse(fmt.Sprintf("GET http://a.test:%d%s -H 'Host: a.test'", port, target))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, outcome := range simulator.Simulate(r.Program, request).Outcomes {
+			if got := guardingPolicies(outcome.Matched); got != policies {
+				t.Errorf("%s passes %q, want %q", target, got, policies)
+			}
+		}
+	}
+}
+
+func TestOnlyARuleForTheSameServiceIsAnException(t *testing.T) {
+	t.Parallel()
+	r := compileBeside(t, "{matches: [{path: {value: /admin}}], "+toWeb+"}", stripsShop,
+		"{matches: [{path: {value: /admin/public}}], "+toWeb+"}",
+		"{matches: [{path: {value: /admin/docs}}], backendRefs: [{name: other, port: 80}]}",
+		"{matches: [{path: {type: Exact, value: /admin}}], filters: [{type: RequestRedirect, requestRedirect: {hostname: b.test}}]}")
+	expectGuards(t, r, 80, map[string]string{"/shop/admin/public": "", "/shop/admin/docs": "office", "/shop/admin": "office"})
 }

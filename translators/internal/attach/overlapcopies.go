@@ -203,7 +203,8 @@ func (t *overlapTable) exceptions(heir *rule, at int, guarded ir.Match, move *pr
 			continue
 		}
 		isOpen := !slices.ContainsFunc(r.guards, func(g ruleGuard) bool { return !heir.has(g.guardID) })
-		isComparable := move == nil || r.keepsPaths()
+		// A redirect, or a rule for another Service, does not publish the path of this one.
+		isComparable := shareService(r.services, heir.services) && (move == nil || r.keepsPaths())
 		taken, ok := heir.takes(r.paths, move)
 		if ok && isOpen && isComparable && t.mayAffect(r.namespace(), from.namespace()) {
 			found = append(found, overlap{position: i, paths: taken})
