@@ -114,3 +114,15 @@ func TestOnlyARuleForTheSameServiceIsAnException(t *testing.T) {
 		"{matches: [{path: {type: Exact, value: /admin}}], filters: [{type: RequestRedirect, requestRedirect: {hostname: b.test}}]}")
 	expectGuards(t, r, 80, map[string]string{"/shop/admin/public": "", "/shop/admin/docs": "office", "/shop/admin": "office"})
 }
+
+func TestGuardedRegexDoesNotMatchTheQuery(t *testing.T) {
+	t.Parallel()
+	guarded := func(pattern string) string {
+		return "{matches: [{path: {type: RegularExpression, value: '" + pattern + "'}}], " + toWeb + "}"
+	}
+	expectGuards(t, compileBeside(t, guarded("^/[^/]+/edit$"), stripsShop), 80,
+		map[string]string{"/shop/a/edit": "office", "/shop/a/edit?b?c": "office", "/shop/login?next=/edit": ""})
+	// The rule for another Service limits the rejection to /app.
+	r := compileBeside(t, guarded("/.*[.]php"), "{matches: [{path: {value: /app}}], "+toWeb+"}", "{backendRefs: [{name: other, port: 80}]}")
+	expectGuards(t, r, 80, map[string]string{"/app/a.PHP": "403", "/app/a.PHP?b": "403", "/app/search?q=a.php": ""})
+}

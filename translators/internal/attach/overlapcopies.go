@@ -180,7 +180,7 @@ func (r *rule) takes(paths ir.Match, move *prefixMove) (_ ir.Match, ok bool) {
 	start := startOf(&paths)
 	switch {
 	case move != nil && paths.PathKind == ir.PathRegex:
-		paths.Path = regexp.QuoteMeta(strings.TrimSuffix(move.from, move.to)) + "(?:" + withoutAnchors(paths.Path, ir.AnyQuery) + ")"
+		paths.Path = regexp.QuoteMeta(strings.TrimSuffix(move.from, move.to)) + "(?:" + beforeQuery(paths.Path) + ")"
 		return paths, strings.HasSuffix(move.from, "/") && hasPrefixFold(start, move.to)
 	case move != nil:
 		paths.Path, ok = move.clientPath(paths.Path)

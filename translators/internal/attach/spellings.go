@@ -224,3 +224,21 @@ func fits(pattern string, limit uint32) bool {
 	program := re2size.Compile(re)
 	return program.Bound() <= limit || program.Size() <= limit
 }
+
+// wildcardToken matches "." and a class, and the parts of a regular expression in which those are literal.
+var wildcardToken = regexp.MustCompile(`\\Q.*?(?:\\E|$)|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]\\])*\]|\\.|[.]`)
+
+// beforeQuery adapts a regular expression for a path to the header :path. Unchanged, /.*\.php would match /search?q=a.php.
+func beforeQuery(pattern string) string {
+	pattern = wildcardToken.ReplaceAllStringFunc(pattern, func(token string) string {
+		excluded, isNegated := strings.CutPrefix(token, "[^")
+		switch {
+		case token == ".":
+			return "[^?]"
+		case isNegated && excluded[0] != ']' && excluded[0] != '-': // These two are literal only at the start.
+			return "[^?" + excluded
+		}
+		return token
+	})
+	return withoutAnchors(pattern, ir.AnyQuery)
+}

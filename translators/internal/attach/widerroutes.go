@@ -146,22 +146,27 @@ func (x *routeIndex) rejectForService(i int) (covered int, fits bool) {
 		if rejection == nil {
 			return len(x.routes), false
 		}
-		canNarrow := count < maxNarrowRejections && (r.Match.PathKind != ir.PathRegex || fitsWithQuery(rejection.Match.Path, x.spellings.limit))
+		pattern := rejection.Match.Path
+		canNarrow := count < maxNarrowRejections
+		if r.Match.PathKind == ir.PathRegex {
+			pattern = beforeQuery(pattern)
+			canNarrow = canNarrow && fitsWithQuery(pattern, x.spellings.limit)
+		}
 		if !canNarrow || x.first(i, at, []string{anyService}, leadsElsewhere) == len(x.routes) {
 			x.add(at, rejection)
 			return at, true
 		}
-		x.add(at, limitedTo(rejection, &x.routes[at].Match))
+		x.add(at, limitedTo(rejection, pattern, &x.routes[at].Match))
 	}
 }
 
-// limitedTo returns a rejection of the requests that both the given one and m match.
-func limitedTo(rejection *ir.Route, m *ir.Match) *ir.Route {
+// limitedTo returns a rejection of the requests that both the given one and m match. pattern is the rejection's path, for onTarget.
+func limitedTo(rejection *ir.Route, pattern string, m *ir.Match) *ir.Route {
 	both := *m
 	both.Headers = slices.Concat(m.Headers, rejection.Match.Headers)
 	both.Query = slices.Concat(m.Query, rejection.Match.Query)
 	if !matchesAllPaths(&rejection.Match) {
-		both.Headers = append(both.Headers, onTarget(withoutAnchors(rejection.Match.Path, ir.AnyQuery))...)
+		both.Headers = append(both.Headers, onTarget(pattern)...)
 	}
 	return rejectionOf(both)
 }
