@@ -126,3 +126,20 @@ func TestGuardedRegexDoesNotMatchTheQuery(t *testing.T) {
 	r := compileBeside(t, guarded("/.*[.]php"), "{matches: [{path: {value: /app}}], "+toWeb+"}", "{backendRefs: [{name: other, port: 80}]}")
 	expectGuards(t, r, 80, map[string]string{"/app/a.PHP": "403", "/app/a.PHP?b": "403", "/app/search?q=a.php": ""})
 }
+
+func TestRewriteInheritsTheGuardOfALargeRegex(t *testing.T) {
+	t.Parallel()
+	const id = "0123abcd-0123-4567-89ab-0123456789ab"
+	for pattern, paths := range map[string]struct{ guarded, public string }{
+		"/api/v[0-9]+/users/[^/]+/admin(/.*)?":                      {"/api/v1/users/anna/admin", "/api/v1/users/anna"},
+		"^/api/v[0-9]+/orgs/[^/]+/users/[^/]+/keys$":                {"/api/v1/orgs/a/users/b/keys", "/api/v1/orgs/a/users/b/name"},
+		"/orders/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/refunds": {"/orders/" + id + "/refunds", "/orders/" + id},
+	} {
+		r := compileBeside(t, "{matches: [{path: {type: RegularExpression, value: '"+pattern+"'}}], "+toWeb+"}", stripsShop)
+		want := map[string]string{"/shop/cart": "", "/shop" + paths.public: "", "/shop/cart?next=" + paths.guarded: ""}
+		for _, spelling := range []string{paths.guarded, paths.guarded + "?a", strings.ToUpper(paths.guarded), strings.ReplaceAll(paths.guarded, "/", "//")} {
+			want["/shop"+spelling] = "office"
+		}
+		expectGuards(t, r, 80, want)
+	}
+}

@@ -259,7 +259,7 @@ func (p *pass) conditionsFor(o overlap) []ir.ValueMatch {
 	plain := plainPattern(o.paths)
 	patterns := []string{plain}
 	if o.isGuarded() {
-		patterns = pathPatterns(&o.paths, p.overlaps.limit, true)
+		patterns = guardedPatterns(&o.paths, p.overlaps.limit)
 	}
 	var conditions []ir.ValueMatch
 	if patterns != nil && fitsWithQuery(patterns[0], p.overlaps.limit) {
