@@ -143,3 +143,14 @@ func TestRewriteInheritsTheGuardOfALargeRegex(t *testing.T) {
 		expectGuards(t, r, 80, want)
 	}
 }
+
+func TestGuardCoversTheServiceOfItsCanary(t *testing.T) {
+	t.Parallel()
+	site := manifestOf("Listener", "default/http", "port: 8080, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}")
+	for name, match := range map[string]string{"admin": "prefix: /admin/, rewrite: ''", "shop": "prefix: /shop/", "root": "prefix: /"} {
+		site += manifestOf("Mapping", name, "hostname: a.test, service: web.app, "+match)
+		site += manifestOf("Mapping", name+"-canary", "hostname: a.test, service: next.app, weight: 10, "+match)
+	}
+	_, r := newScenario(t, site+servicesNamed("web", "next")).edit(policyManifest("office", "Mapping/admin", "ipAllow: [192.0.2.0/24]"))
+	expectGuards(t, r, 8080, map[string]string{"/admin/": "office", "/shop/admin/": "office", "/ADMIN/": "403", "/shop/cart": ""})
+}

@@ -100,8 +100,12 @@ func bypassesAuthService(r *ir.Route) bool {
 
 // isProtected reports whether the route is closed or may have guards. With authService, that counts as one.
 func isProtected(r *ir.Route, authService bool) bool {
-	takesAllRequests := r.Match.Fraction == nil || r.Match.Fraction.Numerator >= r.Match.Fraction.Denominator
-	return takesAllRequests && (isBlocked(r) || len(r.Features) > 0 || (authService && needsAuthService(r)))
+	return takesAllRequests(r) && (isBlocked(r) || len(r.Features) > 0 || (authService && needsAuthService(r)))
+}
+
+// takesAllRequests is false for a canary, which leaves a share of its requests to the next route.
+func takesAllRequests(r *ir.Route) bool {
+	return r.Match.Fraction == nil || r.Match.Fraction.Numerator >= r.Match.Fraction.Denominator
 }
 
 func needsAuthService(r *ir.Route) bool {

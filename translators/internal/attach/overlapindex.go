@@ -41,8 +41,7 @@ func newOverlapIndex(rules []*rule) overlapIndex {
 	for i, r := range rules {
 		byHost[r.host] = append(byHost[r.host], i)
 		byHost[allHosts] = append(byHost[allHosts], i)
-		// The last member of a split has the guards of all, and the rule from which a header rule inherits covers that.
-		if r.Match.Fraction != nil || r.hasInherited {
+		if r.hasInherited { // The rule from which a header rule inherits covers its requests.
 			continue
 		}
 		guards := slices.DeleteFunc(slices.Clone(r.guards), isCommon)

@@ -26,6 +26,18 @@ type destination struct {
 
 func (f *serviceFinder) of(r *ir.Route) []string { return slices.Clip(f.destinationOf(r).services) }
 
+// ofSplit returns the Services of the route at a position, and those of the canaries that precede it.
+func (f *serviceFinder) ofSplit(routes []*ir.Route, at int) []string {
+	services := f.of(routes[at])
+	for _, r := range slices.Backward(routes[:at]) {
+		if takesAllRequests(r) || r.Match.Path != routes[at].Match.Path {
+			break
+		}
+		services = append(services, f.of(r)...)
+	}
+	return services
+}
+
 // destinationOf returns where the route forwards, or would forward if it were not blocked.
 func (f *serviceFinder) destinationOf(r *ir.Route) destination {
 	if r.Forward != nil {

@@ -124,7 +124,7 @@ const maxNarrowRejections = 4
 // route is spared them, or the number of routes.
 func (x *routeIndex) rejectForService(i int) (covered int, fits bool) {
 	r := x.routes[i]
-	services := x.services.of(r)
+	services := x.services.ofSplit(x.routes, i)
 	paths := ir.Match{PathKind: r.Match.PathKind, Path: r.Match.Path, IgnoreCase: true}
 	takesSpellings := func(j int) bool {
 		m := &x.routes[j].Match
