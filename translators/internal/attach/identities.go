@@ -2,7 +2,6 @@ package attach
 
 import (
 	"cmp"
-	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -48,6 +47,7 @@ func (s *Stage) ReserveIdentityHeaders(p *ir.Program) *ir.Program {
 	c.searched = nil
 	c.clusters = p.Clusters
 	c.grants = s.Grants
+	services := &serviceFinder{stage: s, program: p}
 	shared := map[listKey]identityTable{}
 	return c.tables.Routes(p, func(t *ir.RouteTable[identityTable]) {
 		routes := t.Host.Routes
@@ -58,7 +58,7 @@ func (s *Stage) ReserveIdentityHeaders(p *ir.Program) *ir.Program {
 		}
 		key := listKey{first: &routes[0], length: len(routes)}
 		if shared[key].routes == nil {
-			shared[key] = s.reserveInTable(routes, t.State)
+			shared[key] = s.reserveInTable(routes, t.State, services)
 		}
 		t.State = shared[key]
 		t.Routes = t.State.routes
@@ -77,7 +77,7 @@ func hasIdentityHeaders(r *ir.Route) bool {
 	return slices.ContainsFunc(withGuardsAndBackends(r).Features, func(f *ir.Feature) bool { return len(f.Traits().IdentityHeaders) > 0 })
 }
 
-func (s *Stage) reserveInTable(routes []*ir.Route, last identityTable) identityTable {
+func (s *Stage) reserveInTable(routes []*ir.Route, last identityTable, services *serviceFinder) identityTable {
 	if !slices.ContainsFunc(routes, hasIdentityHeaders) {
 		return identityTable{routes: routes}
 	}
@@ -85,12 +85,15 @@ func (s *Stage) reserveInTable(routes []*ir.Route, last identityTable) identityT
 	for _, r := range routes {
 		if hasIdentityHeaders(r) {
 			r = withGuardsAndBackends(r)
-			index.add(r, s.servicesOfRoute(r))
+			index.add(r, services.of(r))
 		}
 	}
 	next := identityTable{hasIdentities: true, replaced: map[*ir.Route]*ir.Route{}}
 	next.routes = ir.Replace(routes, func(r *ir.Route) *ir.Route {
-		removals := s.missingRemovals(r, index.find(s.servicesOfRoute(r), requiredHost(r)))
+		if r.Forward == nil {
+			return r
+		}
+		removals := s.missingRemovals(r, index.find(services.of(r), requiredHost(r)))
 		if len(removals) == 0 {
 			return r
 		}
@@ -128,23 +131,6 @@ func (s *Stage) missingRemovals(r *ir.Route, trusted []trustedHeader) (removals 
 		settled = append(settled, h.name)
 	}
 	return removals
-}
-
-// servicesOfRoute identifies the Services that get the route's requests. A backend outside the cluster has only its address.
-func (s *Stage) servicesOfRoute(r *ir.Route) (services []string) {
-	if r.Forward == nil {
-		return nil
-	}
-	for _, target := range r.Forward.Clusters {
-		switch c := ir.Find(s.identities.clusters, target.Cluster); {
-		case c == nil: // The back end reports it.
-		case c.Service != "":
-			services = append(services, c.Namespace+"/"+c.Service)
-		default:
-			services = append(services, fmt.Sprint(c.EndpointSet, " ", c.Host, " ", c.Port))
-		}
-	}
-	return services
 }
 
 // requiredHost returns the pattern to which a route is limited. A wildcard Host has the routes of several names.
