@@ -154,3 +154,14 @@ func TestGuardCoversTheServiceOfItsCanary(t *testing.T) {
 	_, r := newScenario(t, site+servicesNamed("web", "next")).edit(policyManifest("office", "Mapping/admin", "ipAllow: [192.0.2.0/24]"))
 	expectGuards(t, r, 8080, map[string]string{"/admin/": "office", "/shop/admin/": "office", "/ADMIN/": "403", "/shop/cart": ""})
 }
+
+func TestWrongPortOfAGuardedRuleOpensNoOtherRule(t *testing.T) {
+	t.Parallel()
+	for service, want := range map[string]map[string]string{
+		"web":     {"/shop/admin": "office", "/ADMIN": "403", "/shop/cart": ""},
+		"missing": {"/shop/admin": "", "/ADMIN": ""},
+	} {
+		r := compileBeside(t, "{matches: [{path: {value: /admin}}], backendRefs: [{name: "+service+", port: 81}]}", stripsShop, "{"+toWeb+"}")
+		expectGuards(t, r, 80, want)
+	}
+}

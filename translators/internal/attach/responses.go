@@ -82,7 +82,7 @@ func acceptsResponse(r *ir.Route) bool {
 	if keepsDestination(r) {
 		return false
 	}
-	lacksBackend := r.Direct != nil && r.Direct.Reason == ir.ReasonNoBackend
+	lacksBackend := hasNoBackend(r)
 	return r.Forward != nil || lacksBackend
 }
 

@@ -23,7 +23,7 @@ type attachedRoute struct {
 	route       *ir.Route
 	backends    []*backend
 	diagnostics []snapshot.Diagnostic
-	// replaced is set if a policy has closed the route, or given it a fixed response.
+	// replaced is set if a policy has closed the route, or given it a fixed response, or if its backends are unusable.
 	replaced *destination
 	// used is set while the current pass refers to the result.
 	used bool
@@ -51,6 +51,8 @@ func (p *pass) attach(r *ir.Route, allLayers, settings []layer) *attachedRoute {
 	}
 	if a.route.Forward == nil && r.Forward != nil {
 		a.replaced = &destination{r, servicesIn(p.linked, r.Forward)}
+	} else if hasNoBackend(r) {
+		a.replaced = p.namedDestination(r)
 	}
 	return a
 }

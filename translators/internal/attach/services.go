@@ -14,7 +14,7 @@ const anyService = "*"
 type serviceFinder struct {
 	stage   *Stage
 	program *ir.Program
-	// replaced has the routes whose backends a policy has replaced with a response.
+	// replaced has the routes whose backends a policy has replaced with a response, and those with a policy but no backend.
 	replaced map[*ir.Route]*destination
 }
 
@@ -43,7 +43,8 @@ func (f *serviceFinder) destinationOf(r *ir.Route) destination {
 	if r.Forward != nil {
 		return destination{r, servicesIn(f.program, r.Forward)}
 	}
-	if !isBlocked(r) || r.Direct.Reason == ir.ReasonNoBackend {
+	isUnguardedWithoutBackend := hasNoBackend(r) && len(r.Policies) == 0
+	if !isBlocked(r) || isUnguardedWithoutBackend {
 		return destination{route: r}
 	}
 	if f.replaced == nil {
@@ -57,7 +58,25 @@ func (f *serviceFinder) destinationOf(r *ir.Route) destination {
 	if known := f.replaced[r]; known != nil {
 		return *known
 	}
+	if hasNoBackend(r) {
+		return destination{route: r}
+	}
 	return destination{r, []string{anyService}}
+}
+
+func hasNoBackend(r *ir.Route) bool { return r.Direct != nil && r.Direct.Reason == ir.ReasonNoBackend }
+
+// namedDestination returns the Services in the backendRefs of a rule that has no usable backend, or nil. A wrong port in a
+// guarded rule must not take its guard from the other rules of that Service.
+func (p *pass) namedDestination(r *ir.Route) *destination {
+	var services []string
+	for _, b := range ruleOf(outlinesOf(p.get(cmp.Or(r.Origins...))), r).backends {
+		services = append(services, b.Namespace+"/"+b.Name)
+	}
+	if services == nil {
+		return nil
+	}
+	return &destination{r, services}
 }
 
 func servicesIn(p *ir.Program, forward *ir.Forward) (services []string) {
