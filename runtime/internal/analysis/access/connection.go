@@ -229,6 +229,8 @@ func (c *connection) example(r request) simulator.Request {
 		case isQuery:
 			out.Path += separator + name + "=" + r[field]
 			separator = "&"
+		case field == ir.ClaimedProtoHeader: // Envoy copies this header from the one that a client sends.
+			out.Headers = append(out.Headers, simulator.Header{Name: protoField, Value: cmp.Or(r[field], c.scheme())})
 		case isHeader && !addedByEnvoy:
 			out.Headers = append(out.Headers, simulator.Header{Name: field, Value: r[field]})
 		}
