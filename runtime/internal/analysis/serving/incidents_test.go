@@ -3,6 +3,7 @@ package serving
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -134,6 +135,18 @@ func TestLostTargetNamesOnlyItsOwnPath(t *testing.T) {
 				t.Errorf("got %q, want only %q", got, c.want)
 			}
 		})
+	}
+}
+
+func TestInvalidInheritedGuardNamesOnlyTheGuardedPath(t *testing.T) {
+	t.Parallel()
+	policy := fmt.Sprintf("targetRefs: [{group: %s, kind: Mapping, name: admin}], basicAuth: {secretRef: {name: missing}}", emissaryGroup)
+	r := compileEdit(t, base+mapping("admin", "a.test", "/admin/", "rewrite: ''")+mapping("shop", "a.test", "/shop/", "")+
+		objecttest.Manifest("RoutePolicy", "p", policy))
+	objects := routeObjects(r.Snapshot)
+	shop := objects[slices.IndexFunc(objects, func(o *snapshot.Object) bool { return o.Name == "shop" })]
+	if got := NewExplainer(r).t.Problem(shop).Message; !strings.Contains(got, "requests for /shop/admin/ get status 503") {
+		t.Errorf("got %q", got)
 	}
 }
 

@@ -70,7 +70,7 @@ func summarize(o *snapshot.Object, routes map[*ir.Route]*routeCount) *usage {
 					rule.diverted = c
 				}
 			case c.reason != Shadowed:
-				u.failures = append(u.failures, failure{c, id.path})
+				u.failures = append(u.failures, failure{c, narrowestPath(r)})
 			case c.by != o.Ref:
 				rule.shadows = append(rule.shadows, c)
 			}
@@ -121,6 +121,16 @@ func isPortTwin(r *ir.Route) bool {
 		}
 	}
 	return false
+}
+
+// narrowestPath returns /shop/admin for the part of a rule for /shop that inherits the guard of /admin, and else the rule's path.
+func narrowestPath(r *ir.Route) string {
+	for _, h := range r.Match.Headers {
+		if h.Within != "" {
+			return h.Within
+		}
+	}
+	return r.Match.Path
 }
 
 // addRule records the failures of a rule that depend on all tables.
