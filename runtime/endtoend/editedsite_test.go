@@ -212,7 +212,7 @@ func (s *editedSite) writeModule() {
 	const kind = "Extra.example.com"
 	version := s.versions[partWasm]
 	features := fmt.Sprintf(`{"localRateLimit": {"requests": %d, "intervalMillis": 60000}}`, 90000-version) // A higher limit would be held.
-	if s.newestEnvoy { // The oldest does not support custom filters.
+	if s.newestEnvoy {                                                                                      // The oldest does not support custom filters.
 		features += fmt.Sprintf(`, {"custom": {"name": "envoy.filters.http.lua", "config": {"@type": "type.googleapis.com/envoy.extensions.filters.http.lua.v3.Lua",
 			"defaultSourceCode": {"inlineString": "function envoy_on_response(h) h:headers():add('x-lua', '%d') end"}}}}`, version)
 	}
