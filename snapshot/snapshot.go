@@ -127,7 +127,8 @@ func (s *Snapshot) Derive(put []*Object, remove []Ref, findings []Diagnostic) *S
 		record(old, o)
 	}
 	origin.changes = slices.DeleteFunc(origin.changes, func(c Change) bool {
-		return c.Old == c.New || c.Old != nil && c.New != nil && c.Old.SameVersion(c.New)
+		isRestored := c.Old != nil && c.New != nil && c.Old.SameVersion(c.New)
+		return c.Old == c.New || isRestored
 	})
 	return n
 }

@@ -204,15 +204,18 @@ func errorResponse(version int) string {
 }
 
 func inTenant(namespace, documents string) string {
-	return strings.NewReplacer("namespace: app", "namespace: "+namespace, "[{name: edge}]", "[{name: edge, namespace: default}]").Replace(documents)
+	// A route that names the HTTP listener keeps its passwords and logins in clear text.
+	const bothListeners = "[{name: edge, namespace: default, sectionName: http}, {name: edge, namespace: default, sectionName: https}]"
+	return strings.NewReplacer("namespace: app", "namespace: "+namespace, "[{name: edge}]", bothListeners).Replace(documents)
 }
 
 // writeModule writes a Wasm module that adds filters to /wasm, and its version as a request header.
 func (s *editedSite) writeModule() {
 	const kind = "Extra.example.com"
 	version := s.versions[partWasm]
-	features := fmt.Sprintf(`{"localRateLimit": {"requests": %d, "intervalMillis": 60000}}`, 90000-version) // A higher limit would be held.
-	if s.newestEnvoy {                                                                                      // The oldest does not support custom filters.
+	// A version with a higher limit would be held.
+	features := fmt.Sprintf(`{"localRateLimit": {"requests": %d, "intervalMillis": 60000}}`, 90000-version)
+	if s.newestEnvoy { // The oldest does not support custom filters.
 		features += fmt.Sprintf(`, {"custom": {"name": "envoy.filters.http.lua", "config": {"@type": "type.googleapis.com/envoy.extensions.filters.http.lua.v3.Lua",
 			"defaultSourceCode": {"inlineString": "function envoy_on_response(h) h:headers():add('x-lua', '%d') end"}}}}`, version)
 	}

@@ -122,11 +122,12 @@ func (l *translation) cluster(u upstream) (*ir.Cluster, []ir.HashPolicy, service
 	if tls != nil {
 		tls.SNI = l.serverName(c, u)
 	}
-	if tls != nil && u.trust != nil {
+	hasOwnTrust := tls != nil && u.trust != nil
+	if hasOwnTrust {
 		l.verify(c, u.trust)
 	}
 	usable := true
-	hasOwnTLS := u.tls != "" || tls != nil && u.trust != nil
+	hasOwnTLS := u.tls != "" || hasOwnTrust
 	if u.followsTLSPolicy && !hasOwnTLS {
 		usable = l.applyTLSPolicy(c, svc.port, at)
 	}

@@ -75,7 +75,8 @@ func (f *Fallback) rejectObjectsOf(in *round, cause *snapshot.Diagnostic, retain
 		if ref.Name == "" || definedElsewhere || in.impersonates(author, ref) {
 			return
 		}
-		isEmbedded := cause.ParentNamespace != "" || doc != nil && doc.IsEmbedded()
+		isInAnnotation := doc != nil && doc.IsEmbedded()
+		isEmbedded := cause.ParentNamespace != "" || isInAnnotation
 		if isEmbedded && in.ignoresEmbedded(author, ref) {
 			return
 		}

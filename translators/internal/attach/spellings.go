@@ -47,7 +47,9 @@ func ambiguousRoute(m ir.Match, limit uint32, all bool) *ir.Route {
 		if patterns == nil {
 			return nil
 		}
-		m.PathKind, m.Path, m.IgnoreCase = ir.PathRegex, patterns[0], false
+		m.PathKind = ir.PathRegex
+		m.Path = patterns[0]
+		m.IgnoreCase = false
 		m.Headers = append(m.Headers, onTarget(patterns[1:]...)...)
 	}
 	if i := hostNameAt(&m); i >= 0 {
@@ -181,7 +183,9 @@ func dotSegmentRoute(r *ir.Route, limit uint32) *ir.Route {
 	m.Headers = append(slices.Clip(m.Headers), start)
 	end := []rune(w.start)
 	end = end[max(len(end)-int(limit/4), 0):]
-	m.PathKind, m.Path, m.IgnoreCase = ir.PathRegex, `(?i).*`+regexp.QuoteMeta(string(end))+`\.\.?(?:(?:[/;]|%2f|%5c).*)?`, false
+	m.PathKind = ir.PathRegex
+	m.Path = `(?i).*`+regexp.QuoteMeta(string(end))+`\.\.?(?:(?:[/;]|%2f|%5c).*)?`
+	m.IgnoreCase = false
 	return rejectionOf(m)
 }
 

@@ -93,7 +93,8 @@ func (r resolver) follow(host string, unassigned bool) []backend {
 	for len(chain) <= maxAliases {
 		last := chain[len(chain)-1]
 		owner := readOwner(r.grants, r.view, last.service.Namespace)
-		isFollowed := owner.Tenant != nil || unassigned && !owner.Platform
+		followsUnassigned := unassigned && !owner.Platform
+		isFollowed := owner.Tenant != nil || followsUnassigned
 		if !isFollowed {
 			break
 		}

@@ -155,7 +155,9 @@ func (j *jsonLine) readAttribution(l *Line) {
 }
 
 func (j *jsonLine) readEnvoyFields(l *Line) {
-	l.Host, l.ServerName, l.LogsQuery = j.Authority.text, j.RequestedServerName.text, hasQuery(l.Target)
+	l.Host = j.Authority.text
+	l.ServerName = j.RequestedServerName.text
+	l.LogsQuery = hasQuery(l.Target)
 	l.ForwardedFor, l.Status, l.Cluster = j.ForwardedFor.text, uint32(number(j.ResponseCode.text)), j.UpstreamCluster.text
 	if local, err := netip.ParseAddrPort(j.LocalAddress.text); err == nil {
 		l.Port = uint32(local.Port())
