@@ -24,7 +24,7 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
 )
 
-// siteModule generates the routes /public/, /admin/ and /vVERSION/. Only version 1 guards /admin/.
+// siteModule generates the routes /public/ and /vVERSION/. Only version 1 has /admin/, with a guard.
 func siteModule(ns, backend string, version int) []byte {
 	const kind = "MaintenancePage.replicas.example.com"
 	var reply wasmtest.Reply
@@ -33,10 +33,13 @@ func siteModule(ns, backend string, version int) []byte {
 		reply.Operations = append(reply.Operations, abi.Operation{Op: abi.Add, Kind: generated + "." + group, Namespace: ns, Name: name,
 			Value: json.RawMessage(value), Origin: &abi.Origin{Kind: kind, Namespace: ns, Name: "site"}, Reason: "a test"})
 	}
-	for _, name := range []string{"public", "admin", fmt.Sprint("v", version)} {
+	addRoute := func(name string) {
 		add("getambassador.io", "v3alpha1", "Mapping", name, fmt.Sprintf(`{"hostname": "*", "prefix": "/%s/", "service": %q, "timeout_ms": 60000}`, name, backend))
 	}
+	addRoute("public")
+	addRoute(fmt.Sprint("v", version))
 	if version == 1 {
+		addRoute("admin")
 		add("chancery.dev", "v1alpha1", "RoutePolicy", "admin",
 			`{"targetRefs": [{"group": "getambassador.io", "kind": "Mapping", "name": "admin"}], "ipAllow": ["192.0.2.0/24"]}`)
 	}
@@ -78,7 +81,7 @@ func TestRevertedTagSurvivesRegistryOutage(t *testing.T) {
 
 	logged := []int{len(leader.log.String()), len(follower.log.String())}
 	use(2)
-	expect(2, 200)
+	expect(2, 404)
 	use(1)
 	expect(1, 403)
 	for i, g := range p.pods {
@@ -89,7 +92,7 @@ func TestRevertedTagSurvivesRegistryOutage(t *testing.T) {
 
 	t.Log("A rollback accepts the name without its namespace, and a revert ends it.")
 	use(2)
-	expect(2, 200)
+	expect(2, 404)
 	p.exec("module", "rollback", "site")
 	expect(1, 403)
 	use(1)

@@ -89,7 +89,7 @@
 - [GET http://shop.test/api/large-header, a /api/large-header]
 
 # Headers
-- ["GET http://shop.test/api | x_user: root | SHOW: > x_user", a /api, a /api root, underscores]
+- ["GET http://shop.test/api | x_user: root | SHOW: > x_user", a /api]
 - ["GET http://shop.test/api | x-forwarded-for: 192.0.2.1 | SHOW: > x-forwarded-for", a /api 127.0.0.1]
 - ["GET http://shop.test:8080/api | x-forwarded-host: other.test | SHOW: > x-forwarded-host", "a /api shop.test:8080"]
 - ["GET http://shop.test/api | x-forwarded-proto: https | SHOW: > x-forwarded-proto", a /api http]
