@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"slices"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -63,9 +64,18 @@ type exposure struct {
 
 func (e exposure) key() string { return hex.EncodeToString(e.id[:]) }
 
+// asStored undoes the defaults of 0.16.0 in the JSON of a chain or route. The digests in baseline.json must stay the same across
+// releases, or an upgrade or a rollback would close every route. A translator guards no route differently because of these defaults.
+var asStored = strings.NewReplacer(
+	"%PATH(NQ:ORIG_OR_PATH)%", "%REQ(X-ENVOY-ORIGINAL-PATH?:PATH)%",
+	`,"protectForwardingHeaders":true`, "",
+	`,"dropUnderscores":true`, "",
+	`,"exclusive":true`, "",
+)
+
 func newExposure(origins []ir.Origin, identity ...any) exposure {
 	text, _ := json.Marshal(identity) // The IR is plain data.
-	return exposure{sha256.Sum256(text), origins}
+	return exposure{sha256.Sum256([]byte(asStored.Replace(string(text)))), origins}
 }
 
 // closeWhere returns p with the selected routes responding with 503, and without the selected TCP filter chains.

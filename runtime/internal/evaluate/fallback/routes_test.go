@@ -1,6 +1,7 @@
 package fallback
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -75,5 +76,20 @@ func TestApply(t *testing.T) {
 				t.Errorf("open are %q, want %q; reported as closed are %v", got, c.open, closed)
 			}
 		})
+	}
+}
+
+func TestNewDefaultsKeepTheStoredDigests(t *testing.T) {
+	t.Parallel()
+	withDefaults := func(areNew bool) *ir.Program {
+		p := program()
+		p.Listeners[0].Chains[0].HTTP.ProtectForwardingHeaders = areNew
+		route := p.RouteConfigs[0].VirtualHosts[0].Routes[0]
+		route.DropUnderscores = areNew
+		route.CORS = &ir.CORS{Origins: []string{"https://red"}, Exclusive: areNew}
+		return p
+	}
+	if !maps.Equal(ExposuresOf(withDefaults(true)), ExposuresOf(withDefaults(false))) {
+		t.Error("the digests differ from those that 0.15.0 stored")
 	}
 }
