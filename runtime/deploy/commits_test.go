@@ -104,7 +104,7 @@ func teamChanges() []teamChange {
 		{name: "targetRefs replaced by the annotation",
 			commits: []teamCommit{{site, route("admin", ""), onRoute("admin")}, {site, admin, onRoute("admin")}, {site, admin, office}}},
 		{name: "control with targetRefs", opens: true,
-			commits: []teamCommit{{site, route("admin", ""), onRoute("admin")}, {site, route("web", ""), onRoute("web")}}},
+			commits: []teamCommit{{site}, {site, route("admin", ""), onRoute("admin")}, {site, route("web", ""), onRoute("web")}}},
 	}
 }
 

@@ -42,7 +42,7 @@ func (t *Trial) MayStore(ctx context.Context, g InvalidGuard) (bool, error) {
 		return false, ErrEarly
 	}
 	// Only the whole cluster shows the targets of a policy that cannot be decoded.
-	e := Edit{Object: cmp.Or(g.Object, &snapshot.Object{Ref: g.Ref}), CompareGuards: true, found: g.Found}
+	e := Edit{Object: cmp.Or(g.Object, &snapshot.Object{Ref: g.Ref}), CompareGuards: true, invalid: &g}
 	r, out, err := t.whole.diagnose(ctx, live, e, put)
 	if err != nil {
 		return false, err

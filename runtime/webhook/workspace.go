@@ -69,7 +69,10 @@ func (w *workspace) diagnose(ctx context.Context, live *snapshot.Snapshot, e Edi
 		}
 		diagnostics = append(diagnostics, found...)
 	}
-	r, err := w.evaluate(ctx, live.Derive(put, remove, append(diagnostics, e.found...)))
+	if e.invalid != nil {
+		diagnostics = append(diagnostics, e.invalid.Found...)
+	}
+	r, err := w.evaluate(ctx, live.Derive(put, remove, diagnostics))
 	if err != nil {
 		return nil, nil, err
 	}
