@@ -82,7 +82,11 @@ func TestAuthServerSeesTheWholeBody(t *testing.T) {
 			s.expectUploads("HTTPRoute", path, limit+1, 413)
 		}
 		s.expectLoggedGuard(g, "/buffered", "externalAuth")
-		s.expectUploads("HTTPRoute", "/office", limit+1, 200)
+		exemptStatus := 200
+		if isOldest := len(args) > 0; isOldest { // It cannot exempt a client from the limit.
+			exemptStatus = 413
+		}
+		s.expectUploads("HTTPRoute", "/office", limit+1, exemptStatus)
 		s.expectUploads("HTTPRoute", "/plain", limit+1, 200)
 		socket := s.connect(t)
 		socket.get("/policy", webSocketHeaders, 101)

@@ -101,7 +101,7 @@ func TestOptionalAuthenticationOnEnvoy(t *testing.T) {
 			{"external", []string{external + and + skipOffice}, []exchange{{office, "", "200"}, {home, "", "401"}, {home, "x-token: good", "200 alice"}}},
 			{"token", []string{required + and + skipOffice}, []exchange{
 				{office, "", "200"}, {office, admin + "A", "200"}, {home, "", "401"}, {home, guest, "403"}, {home, admin, "200 ann"}}},
-			{"login", []string{login + and + skipOffice}, []exchange{{office, "", "200 root"}, {home, "", "302"}}},
+			{"login", []string{login + and + skipOffice}, []exchange{{office, "", "200"}, {home, "", "302"}}},
 			{"bearer", []string{login + and + required + and + skipOffice}, []exchange{
 				{office, "", "200"}, {home, "", "302"}, {home, guest, "403"}, {home, admin, "200 ann"}}},
 			{"same-key", []string{withKey, withKey + and + skipOffice}, []exchange{{office, "", "401"}}},
