@@ -76,6 +76,8 @@ type Admitter struct {
 	admitted atomic.Pointer[Admitted]
 	// exceptions is the result of Exceptions.
 	exceptions atomic.Pointer[[]*api.Exception]
+	// tenants are those of the last Admit. Other goroutines read them.
+	tenants atomic.Pointer[api.Tenancy]
 
 	// active is set while there are policies or tenancy to apply. last and out are the input and output of the last Admit.
 	active  bool
@@ -187,6 +189,7 @@ func (a *Admitter) Admit(s *snapshot.Snapshot) (*snapshot.Snapshot, []snapshot.D
 		if a.active {
 			a.activeSet.Store(nil)
 			a.exceptions.Store(nil)
+			a.tenants.Store(nil)
 			a.reset()
 		}
 		a.admitted.Store(&Admitted{Objects: s})
@@ -271,6 +274,7 @@ func (a *Admitter) reloadPolicies(s *snapshot.Snapshot, supply *Supply) {
 	a.state = a.newPolicyState(s, supply, before)
 	a.activeSet.Store(a.state.set)
 	a.exceptions.Store(&a.state.exceptions)
+	a.tenants.Store(a.state.tenancy)
 	a.counts.Loaded++
 	a.counts.Compiled = a.loader.Compiled
 	if before != nil && !a.state.sameData(before) {

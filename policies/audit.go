@@ -80,10 +80,21 @@ func (a *Admitter) Violations(r snapshot.Ref, policy string) (out []Violation) {
 	return out
 }
 
-// TenantOwner returns spec.owner of a namespace's Tenant, or "".
+// TenantOwner returns spec.owner of a namespace's Tenant, or "". It is safe for concurrent use, and a may be nil.
 func (a *Admitter) TenantOwner(namespace string) string {
-	if a.state == nil || a.state.tenancy.Of(namespace) == nil {
-		return ""
+	if t := a.tenantOf(namespace); t != nil {
+		return t.Spec.Owner
 	}
-	return a.state.tenancy.Of(namespace).Spec.Owner
+	return ""
+}
+
+func (a *Admitter) tenantOf(namespace string) *api.Tenant {
+	if a == nil {
+		return nil
+	}
+	tenants := a.tenants.Load()
+	if tenants == nil {
+		return nil
+	}
+	return tenants.Of(namespace)
 }

@@ -188,12 +188,12 @@ func (a *Admitter) Verdicts() []*Verdict {
 	return out
 }
 
-// Tenant returns the tenant that a namespace belongs to, "" for none.
+// Tenant returns the tenant that a namespace belongs to, "" for none. It is safe for concurrent use, and a may be nil.
 func (a *Admitter) Tenant(namespace string) string {
-	if a.state == nil {
-		return ""
+	if t := a.tenantOf(namespace); t != nil {
+		return t.Object.Name
 	}
-	return a.state.tenancy.Name(namespace)
+	return ""
 }
 
 // review is the admission request that Review is evaluating.

@@ -11,9 +11,9 @@ import (
 	"github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/discover"
-	"github.com/chancery-gateway/chancery/runtime/command/internal/inventory"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/inventory"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/report"
@@ -110,7 +110,7 @@ func resultsOf(in *preview.Result, diagnostics []snapshot.Diagnostic) (results [
 	for _, p := range a.Policies() {
 		byID[p.ID] = p
 	}
-	routes := inventory.ByObject(in)
+	routes := inventory.ByObject(in.Inventory())
 	add := func(one result) {
 		one.locate(a.Violations(one.ref, one.Policy), routes[cmp.Or(one.source, one.ref)])
 		one.Tenant, one.Owner = a.Tenant(one.ref.Namespace), a.TenantOwner(one.ref.Namespace)

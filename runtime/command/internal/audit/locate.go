@@ -8,7 +8,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/policies/api"
-	"github.com/chancery-gateway/chancery/runtime/command/internal/inventory"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/inventory"
 )
 
 // locate sets the hosts, paths and exceptions of a result. If no single route has caused it, all routes of its object count.

@@ -10,9 +10,9 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/discover"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/heap"
-	"github.com/chancery-gateway/chancery/runtime/command/internal/inventory"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/review"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/session"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/inventory"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 )
@@ -26,6 +26,7 @@ func routesCommand(in *discover.Reader) *cobra.Command {
 		Short: "List the served routes and their guards",
 		Long: `Lists each route with its host, path, access, guards and object.
 The formats wide, json and csv add the ports, backend, tenant and file, and the gateway's two health probes.
+The formats wide and json also have the Tenant's owner.
 It reads its input as check does. Without PATH or --cluster, it reads the working directory with --discover.
 No header, query or claim value is printed.
 
@@ -67,7 +68,7 @@ func listRoutes(ctx context.Context, in *discover.Reader, format string, onlyPub
 	var routes discover.Findings[inventory.Route]
 	problems, gaps := discover.NewDiagnostics(), discover.NewDiagnostics()
 	err := in.Each(ctx, func(p discover.Part) error {
-		routes.Add(p.Name, inventory.List(p.Result)...)
+		routes.Add(p.Name, inventory.List(p.Inventory())...)
 		found := slices.DeleteFunc(slices.Clone(p.Diagnostics), func(d snapshot.Diagnostic) bool { return !qualifiesList(d) })
 		for _, g := range p.Gaps {
 			switch {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/inventory"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/classify"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -178,6 +179,15 @@ func (r *Result) UncheckedRoutes() map[snapshot.Ref]bool {
 		routes[ref] = true
 	}
 	return routes
+}
+
+// Inventory returns the input for the list of routes.
+func (r *Result) Inventory() inventory.Input {
+	in := inventory.Input{Result: r.Result, Admitter: r.Admitter, Installed: r.coverage.checked, Unchecked: r.UncheckedRoutes()}
+	for _, g := range r.Gaps {
+		in.Gaps = append(in.Gaps, g.Diagnostic)
+	}
+	return in
 }
 
 func (r *Result) countOtherKinds() {

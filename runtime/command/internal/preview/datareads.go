@@ -15,7 +15,7 @@ import (
 
 // This file finds the objects that a policy looked up in data, and that the cluster may have although the input lacks them.
 
-const inventory = "inventory"
+const inventoryTable = "inventory"
 
 // indexedKinds are the kinds behind the tables of data.chancery.index whose keys name an object, or a namespace for the grants.
 var indexedKinds = map[string]snapshot.GroupKind{
@@ -52,7 +52,7 @@ func (r *Result) isAbsent(ref snapshot.Ref) bool {
 func (f *gapFinder) candidatesFor(key index.Key, reader *snapshot.Object) []snapshot.Ref {
 	kind, isIndexed := indexedKinds[key.Table]
 	switch {
-	case key.Table == inventory:
+	case key.Table == inventoryTable:
 		// The key of one namespace is "/NAMESPACE", and that of the cluster-scoped objects is "/". Secrets are never in it.
 		return slices.DeleteFunc(f.neededBy(reader), func(ref snapshot.Ref) bool {
 			isElsewhere := key.Name != "" && key.Name != "/"+ref.Namespace
@@ -99,13 +99,13 @@ func (r *Result) firstAssumedServices() (refs []snapshot.Ref) {
 // isReadBy reports whether a rule has a reference that can lead to the object.
 func (a absentRead) isReadBy(rule *engine.Rule) bool {
 	return slices.ContainsFunc(rule.DataReads(), func(path string) bool {
-		if a.table != inventory {
+		if a.table != inventoryTable {
 			return overlaps(path, "chancery.index."+a.table)
 		}
 		// A rule that compares the hosts of all Ingresses does not depend on a Service.
 		steps := strings.Split(path, ".")
 		kind := slices.IndexFunc(steps, func(step string) bool { return strings.IndexFunc(step, unicode.IsUpper) == 0 })
-		return steps[0] == inventory && (kind < 0 || steps[kind] == a.object.Kind)
+		return steps[0] == inventoryTable && (kind < 0 || steps[kind] == a.object.Kind)
 	})
 }
 

@@ -157,7 +157,7 @@ var fieldsOfOtherObjects = []string{"host.tls.certificate_details", "namespace.l
 
 func readsOtherObjects(p *engine.Policy) bool {
 	return slices.ContainsFunc(p.Rules, func(rule *engine.Rule) bool {
-		readsData := slices.ContainsFunc(rule.DataReads(), func(path string) bool { return overlaps(path, "chancery.index") || overlaps(path, inventory) })
+		readsData := slices.ContainsFunc(rule.DataReads(), func(path string) bool { return overlaps(path, "chancery.index") || overlaps(path, inventoryTable) })
 		return readsData || slices.ContainsFunc(fieldsOfOtherObjects, rule.Reads)
 	})
 }

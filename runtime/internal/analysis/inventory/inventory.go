@@ -1,5 +1,5 @@
-// Package inventory lists the routes that an input serves, with their guards. The list has no header, query or claim value, because
-// those can be credentials.
+// Package inventory lists the routes that an input serves, with their guards, for `chancery routes` and the diagnostics page. The list
+// has no header, query or claim value, because those can be credentials.
 package inventory
 
 import (
@@ -9,12 +9,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
+	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/hostnames"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/routetable"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/xdswrites"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -41,12 +42,15 @@ type Route struct {
 	Guards    []string `json:"guards,omitempty"`
 	Addresses []string `json:"addresses,omitempty"`
 	Tenant    string   `json:"tenant,omitempty"`
+	Owner     string   `json:"owner,omitempty"`
 	Object    string   `json:"object"`
 	Position  string   `json:"position,omitempty"`
 	// Environments is set if the input has several.
 	Environments []string `json:"environments,omitempty"`
 
 	ref snapshot.Ref
+	// compiled is the first of the HTTP routes that share the row, or nil.
+	compiled *ir.Route
 	// These fields affect only the text format.
 	whyUnknown        string
 	isProbe, isStream bool
@@ -59,12 +63,31 @@ type Route struct {
 // MayBePublic reports whether a client without credentials can get content from the route, or whether that is unknown.
 func (r Route) MayBePublic() bool { return r.Access == public || r.Access == unknown }
 
+// Ref returns the object that a user wrote for the route.
+func (r Route) Ref() snapshot.Ref { return r.ref }
+
+// Compiled returns an HTTP route of the row. It is nil for a stream, and for an object without a route.
+func (r Route) Compiled() *ir.Route { return r.compiled }
+
+// IsProbe reports whether the route is one of the gateway's health probes.
+func (r Route) IsProbe() bool { return r.isProbe }
+
+// Input is a compile result of a command or of a running gateway.
+type Input struct {
+	*translators.Result
+	// Admitter may be nil.
+	Admitter *policies.Admitter
+	// Installed has the route objects that belong to the installation.
+	Installed map[snapshot.Ref]bool
+	// Unchecked has the route objects whose guards may differ from the program's, and Gaps the reasons. A gateway has neither.
+	Unchecked map[snapshot.Ref]bool
+	Gaps      []snapshot.Diagnostic
+}
+
 // lister makes the rows of one environment.
 type lister struct {
-	*preview.Result
+	Input
 	program *ir.Program
-	// unchecked has the route objects whose guards may differ from the program's.
-	unchecked map[snapshot.Ref]bool
 	// patchedBy names a translator for each route on whose way a patch can remove a guard.
 	patchedBy map[patchedRoute]string
 	// problems names a gap or error of each object that has one.
@@ -72,14 +95,14 @@ type lister struct {
 }
 
 // List returns the routes of a result.
-func List(in *preview.Result) []Route {
-	l := lister{Result: in, program: in.Effective(), unchecked: in.UncheckedRoutes(), problems: problemsOf(in)}
+func List(in Input) []Route {
+	l := lister{Input: in, program: in.Effective(), problems: problemsOf(in)}
 	l.patchedBy = patchedRoutes(xdswrites.NewIndex(in.Result), l.program)
 	rows := slices.Concat(l.httpRoutes(), l.streams())
 	return append(rows, l.missingFrom(rows)...)
 }
 
-func problemsOf(in *preview.Result) map[snapshot.Ref]string {
+func problemsOf(in Input) map[snapshot.Ref]string {
 	problems := map[snapshot.Ref]string{}
 	for _, d := range in.Diagnostics {
 		if d.Severity == snapshot.Error {
@@ -93,7 +116,7 @@ func problemsOf(in *preview.Result) map[snapshot.Ref]string {
 }
 
 // ByObject returns the result of List by the objects that users wrote.
-func ByObject(in *preview.Result) map[snapshot.Ref][]Route {
+func ByObject(in Input) map[snapshot.Ref][]Route {
 	routes := map[snapshot.Ref][]Route{}
 	for _, r := range List(in) {
 		routes[r.ref] = append(routes[r.ref], r)
@@ -132,7 +155,7 @@ func (l lister) httpRoutes() (rows []Route) {
 }
 
 func (l lister) httpRoute(r *ir.Route, chain *ir.FilterChain) Route {
-	row := Route{Path: r.Match.Path, Match: conditions(&r.Match), isProbe: isProbe(r)}
+	row := Route{Path: r.Match.Path, Match: conditions(&r.Match), compiled: r, isProbe: isProbe(r)}
 	row.setGuards(ir.GuardsOf(chain, r))
 	switch {
 	case r.Forward != nil:
@@ -232,12 +255,12 @@ func (l lister) missingFrom(listed []Route) (rows []Route) {
 	for _, row := range listed {
 		hasRow[row.ref] = true
 	}
-	for ref := range l.unchecked {
+	for ref := range l.Unchecked {
 		positions[ref] = ""
 	}
 	for _, d := range l.Diagnostics {
-		isInvalid := d.Severity == snapshot.Error && l.Checked(d.Object)
-		if isInvalid || l.unchecked[d.Object] {
+		isInvalid := d.Severity == snapshot.Error && l.Installed[d.Object]
+		if isInvalid || l.Unchecked[d.Object] {
 			positions[d.Object] = d.Position.String() // An unreadable object is not in the snapshot.
 		}
 	}
@@ -253,13 +276,15 @@ func (l lister) missingFrom(listed []Route) (rows []Route) {
 
 func (l lister) withObject(row Route, origin snapshot.Ref, r *ir.Route) Route {
 	row.ref = routetable.WrittenOrigins(l.Admitted, []ir.Origin{origin})[0]
-	row.Object, row.Tenant = row.ref.String(), l.Admitter.Tenant(row.ref.Namespace)
+	row.Object = row.ref.String()
+	row.Tenant = l.Admitter.Tenant(row.ref.Namespace)
+	row.Owner = l.Admitter.TenantOwner(row.ref.Namespace)
 	if o := l.get(row.ref); o != nil {
 		row.Position = o.Root().Source.Position.String()
 	}
 	problem := cmp.Or(l.problems[row.ref], l.problems[origin])
 	switch {
-	case l.unchecked[origin], l.unchecked[row.ref]:
+	case l.Unchecked[origin], l.Unchecked[row.ref]:
 		row.Access, row.whyUnknown = unknown, cmp.Or(problem, "not translated")
 	case l.patchedBy[patchedRoute{origin, r}] != "" && row.Access == authenticated:
 		row.Access, row.whyUnknown = unknown, "patched by translator "+l.patchedBy[patchedRoute{origin, r}]

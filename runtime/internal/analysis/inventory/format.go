@@ -28,8 +28,8 @@ func (r Route) cells() []string {
 		r.Tenant, r.Object, r.Position, list(r.Environments)}
 }
 
-// forTable returns the route in words for people. In a table, the access "none" would read as "no authentication".
-func (r Route) forTable() Route {
+// ForTable returns the route in words for people. In a table, the access "none" would read as "no authentication".
+func (r Route) ForTable() Route {
 	r.Guards = r.tableGuards
 	switch {
 	case r.Access == noBackend && r.isRedirect:
@@ -40,6 +40,14 @@ func (r Route) forTable() Route {
 		r.Access = "partly public"
 	}
 	return r
+}
+
+// WhyUnknown returns the reason for the access "unknown", or "" for another access.
+func (r Route) WhyUnknown() string {
+	if r.Access != unknown {
+		return ""
+	}
+	return r.whyUnknown
 }
 
 // Write sorts the routes, and writes the report in one of the Formats.
@@ -57,15 +65,16 @@ func (r *Report) Write(w io.Writer, format string) error {
 	}
 	rows := [][]string{strings.Fields(columns)}
 	for _, route := range r.Routes {
-		if format == "wide" {
-			route = route.forTable()
+		cells := route.cells()
+		if format == "wide" { // CSV keeps its columns, because users compare it between releases.
+			cells = append(route.ForTable().cells(), route.Owner)
 		}
-		rows = append(rows, route.cells())
+		rows = append(rows, cells)
 	}
 	if format == "csv" {
 		return reportformat.CSV(w, rows)
 	}
-	_, err := io.WriteString(w, reportformat.Table(strings.ToUpper(columns), rows[1:]))
+	_, err := io.WriteString(w, reportformat.Table(strings.ToUpper(columns)+" OWNER", rows[1:]))
 	return err
 }
 
@@ -95,7 +104,7 @@ func (r *Report) narrowTable() string {
 }
 
 func (r Route) narrowCells(ports string) []string {
-	r = r.forTable()
+	r = r.ForTable()
 	access := r.Access
 	if access == unknown {
 		access += " (" + r.whyUnknown + ")"
