@@ -59,7 +59,8 @@ var (
 	codeKind = snapshot.Notice.Code("CH-POLICY-036", "Policy matches an unknown kind",
 		"A name in match.kinds looks like a misspelled kind, so it matches no objects.",
 		"Correct the name of the kind.")
-	codeLastKnownGood = snapshot.Notice.Code("CH-POLICY-034", "Invalid policy revision rejected",
+	// CodeLastKnownGood is on the object or file whose previous revision stays active.
+	CodeLastKnownGood = snapshot.Notice.Code("CH-POLICY-034", "Invalid policy revision rejected",
 		"The new revision of the policy is invalid. The last known good revision stays active.", "Correct the new revision.")
 )
 

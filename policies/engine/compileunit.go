@@ -128,7 +128,7 @@ func (b *builder) restoreLastGood(u *compileUnit, p *regoPackage) bool {
 		return false
 	}
 	d := *p.broken
-	d.Severity, d.Code = snapshot.Warning, codeLastKnownGood
+	d.Severity, d.Code = snapshot.Warning, CodeLastKnownGood
 	d.Message = "the last known good revision of the policy stays active: " + d.Message
 	b.report(d)
 	u.packages[p.name] = old

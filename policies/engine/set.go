@@ -372,7 +372,7 @@ func (b *builder) parseOrReuse(m *Module) (*module, *snapshot.Diagnostic) {
 			return nil, &diags[0]
 		}
 		warning := diags[0]
-		warning.Severity, warning.Code = snapshot.Warning, codeLastKnownGood
+		warning.Severity, warning.Code = snapshot.Warning, CodeLastKnownGood
 		warning.Message = "the last known good revision of the Rego module stays active"
 		b.report(warning)
 		m = parsed.Module

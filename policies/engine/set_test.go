@@ -175,7 +175,7 @@ func TestLastKnownGoodPackageReplacesOnlyAnEditedOne(t *testing.T) {
 			in.NoFallback = c.noFallback
 			s := l.Load(in)
 			testenv.EqualLines(t, states(s), c.want)
-			isKept := slices.ContainsFunc(s.Findings, func(d snapshot.Diagnostic) bool { return d.Code == codeLastKnownGood })
+			isKept := slices.ContainsFunc(s.Findings, func(d snapshot.Diagnostic) bool { return d.Code == CodeLastKnownGood })
 			testenv.Same(t, "warning about the fallback", isKept, c.isKept)
 		})
 	}

@@ -144,7 +144,7 @@ func (b *builder) inferMatch(p *Policy) {
 
 // Kept returns the warning that the last accepted version of a policy object or source is enforced because of the error d.
 func Kept(d snapshot.Diagnostic) snapshot.Diagnostic {
-	d.Severity, d.Code = snapshot.Warning, codeLastKnownGood
+	d.Severity, d.Code = snapshot.Warning, CodeLastKnownGood
 	d.Message = "the last accepted version stays active"
 	d.Help, d.Document = "", ""
 	return d

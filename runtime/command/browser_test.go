@@ -34,7 +34,7 @@ func TestDiagnosticsPageInBrowser(t *testing.T) {
 	expect("tenants", true, "books books books.localhost 2 1 error", "music music music.localhost 3 1 error")
 	expect("policies", true, "timeouts", "error HTTPRoute/books/export the timeout must be")
 	expect("modules", true, "greeter", "2.0.0", "1.0.0")
-	expect("routes", true, "none store.books:80", "account.default:80")
+	expect("routes", true, "public store.books:80 books", "account.default:80")
 	b.Screenshot("all")
 
 	b.Eval(`document.querySelector("select").value = "music"; document.forms[1].querySelector("button").click()`)

@@ -82,7 +82,7 @@ func TestPageOfAHundredTeams(t *testing.T) {
 	const viewport = `{"width": %d, "height": 900, "deviceScaleFactor": 1, "mobile": false}`
 	b.Call("Emulation.setDeviceMetricsOverride", viewport, 1280)
 	visit("")
-	expect("[aria-labelledby=backends]", "Envoy of ", "from Envoy's start", "team-7.team-7:"+port+" 30 of 30 Mapping/team-7/r0")
+	expect("[aria-labelledby=backends]", "Envoy of ", "from Envoy's start", "team-7.team-7:"+port+" 30 of 30 30 of 30 Mapping/team-7/r0")
 	// The counts of the policies can take longer than one request waits.
 	testenv.Eventually(t, "the grid", func() bool { visit(""); return b.Eval(`document.querySelector(".grid") != null`) == "true" })
 	b.Screenshot("100-teams")

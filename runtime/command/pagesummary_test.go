@@ -83,7 +83,7 @@ func TestPageWith300RoutesStaysShort(t *testing.T) {
 		b.Screenshot(fmt.Sprint("300-routes-", width))
 		for _, c := range []struct{ selector, condition, want string }{
 			{"#failing a", "e.checkVisibility() && e.getBoundingClientRect().bottom < 3 * innerHeight", "10"},
-			{".host", "e.innerText.includes('problem')", "5"},
+			{".host", "e.innerText.includes('problem')", "6"}, // The unreadable routes share an unknown host.
 			{".host > summary", "e.innerText.startsWith('team-59.test')", "1"},
 			{".host > table td", "e.textContent.includes('/r298/')", "1"},
 			{".host td", "e.checkVisibility() && e.innerText.includes('check_ready')", "0"},
@@ -96,7 +96,7 @@ func TestPageWith300RoutesStaysShort(t *testing.T) {
 		}
 	}
 	for view, script := range map[string]string{
-		"routes":   `document.querySelectorAll(".host[open]").length == 5`,
+		"routes":   `document.querySelectorAll(".host[open] tbody tr").length == 100`,
 		"findings": `[...document.querySelectorAll(".stack tr")].filter(e => e.innerText.includes("colour")).length == 1`,
 	} {
 		b.Call("Page.navigate", `{"url": "http://127.0.0.1:%d/?view=%s"}`, s.health, view)

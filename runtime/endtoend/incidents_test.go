@@ -58,7 +58,7 @@ func TestIncidents(t *testing.T) {
 		tab.WaitFor(fmt.Sprint("visit=", visits))
 		return tab.Eval(fmt.Sprintf(`[...document.querySelectorAll(%q)].map(e => e.innerText).join("\n")`, selector))
 	}
-	const top = "nav + section .incident"
+	const top = "main > section:first-child .incident"
 	incidents := []struct {
 		alert, row string
 		fix        func()

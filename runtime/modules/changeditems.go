@@ -10,6 +10,16 @@ import (
 type compileWrites struct {
 	revisions map[string]string
 	writes    [][]translators.Written
+	// failed is true for the name of each module that failed on some input.
+	failed map[string]bool
+}
+
+func (r *run) summarizeWrites() compileWrites {
+	summary := compileWrites{revisions: r.set.Revisions(), writes: r.writes, failed: map[string]bool{}}
+	for name := range summary.revisions {
+		summary.failed[name] = r.hasFailed(name)
+	}
+	return summary
 }
 
 // CompiledRevisions identifies the code and configuration of each module in the last compile, by its name. The live version can be newer.

@@ -128,6 +128,7 @@ func (l *lowering) translate(inputs []unitInput) {
 	l.modules.lowered.snapshot, l.modules.lowered.set = l.snapshot, l.set
 	for _, k := range l.units {
 		if !k.isSettled {
+			l.recordFailedModules([]wasm.Outcome{*k.latest})
 			l.setSources(k, l.reportOutcome(k, k.latest), slices.ContainsFunc(k.latest.Failures, failsClosed))
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -37,7 +38,13 @@ type Report struct {
 	ChangedItems *int `json:"changedItems,omitempty"`
 	// Stopped describes the served routes that the live version stopped when it replaced another.
 	Stopped string `json:"stopped,omitempty"`
+	// Failing is set if the live version failed on some input of the last compile. ChangesNothing is set if its Rego rules had no effect.
+	Failing        bool `json:"failing,omitempty"`
+	ChangesNothing bool `json:"changesNothing,omitempty"`
 }
+
+// Translator returns the object that configures the module. A module from a directory has none.
+func (r Report) Translator() (snapshot.Ref, bool) { return translatorOf(r.Name) }
 
 // Version is one version of a module.
 type Version struct {
@@ -81,6 +88,8 @@ func (m *Modules) Reports() []Report {
 		r.ChangedItems = m.changedItems(&s)
 		m.mu.Lock()
 		r.Stopped = m.describeStopped(&s)
+		r.Failing = m.lastWrites.failed[s.Name]
+		r.ChangesNothing = slices.Contains(m.specs.idle, s.Name)
 		m.mu.Unlock()
 		if s.SpecErr != nil {
 			r.Error = s.SpecErr.Error()

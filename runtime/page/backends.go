@@ -66,17 +66,22 @@ func (v *view) backendRows(backends []serving.Backend, selects func(snapshot.Ref
 		rows = append(rows, row)
 	}
 	slices.SortFunc(rows, func(a, b backendRow) int {
-		return cmp.Or(cmp.Compare(b.Period.Failed, a.Period.Failed), cmp.Compare(a.Name, b.Name), a.routes[0].Compare(b.routes[0]))
+		byFailures := cmp.Or(cmp.Compare(b.Period.Failed, a.Period.Failed), cmp.Compare(b.Total.Failed, a.Total.Failed))
+		return cmp.Or(byFailures, cmp.Compare(a.Name, b.Name), a.routes[0].Compare(b.routes[0]))
 	})
 	return rows
 }
 
-// failingBackends returns the backends with 5xx responses in the period, and the number of their route objects.
+// failingBackends returns the backends with 5xx responses since Envoy's start, and the number of route objects whose backends had
+// some in the period. Any visitor starts a new period, so the period alone would hide failures from the next visitor.
 func (v *view) failingBackends(s *summary) (listing[backendRow], int) {
 	rows := v.backendRows(s.backends, func(r snapshot.Ref) bool { return v.tenant.selects(r) })
-	rows = slices.DeleteFunc(rows, func(b backendRow) bool { return b.Period.Failed == 0 })
+	rows = slices.DeleteFunc(rows, func(b backendRow) bool { return b.Total.Failed == 0 })
 	routes := map[snapshot.Ref]bool{}
 	for _, row := range rows {
+		if row.Period.Failed == 0 {
+			continue
+		}
 		for _, ref := range row.routes {
 			if _, isRoute := s.states[ref]; isRoute { // and not the policy of an auth server
 				routes[ref] = true

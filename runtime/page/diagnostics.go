@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/salvage"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -17,9 +19,28 @@ type finding struct {
 	Severity, Code, Title, About, Position, Path, Message, Help, Policy string
 	// Link leads to what the object became; "" where there is no object.
 	Link string
+	// IsWaived marks a violation that an exception allows.
+	IsWaived bool
 	// Equal are the first of the further diagnostics with the same content. Repeats counts all of them.
 	Equal   []finding
 	Repeats int
+}
+
+// withSalvagedNames gives a syntax error the object that the readable part of its document names, as the evaluator does. The error
+// then counts for that object's team.
+func withSalvagedNames(all []snapshot.Diagnostic) []snapshot.Diagnostic {
+	all = slices.Clone(all)
+	for i := range all {
+		d := &all[i]
+		isNameless := d.Object.Name == "" && d.ParentNamespace == "" // An annotation could name another team's object.
+		if !isNameless || d.Document == "" {
+			continue
+		}
+		if doc := salvage.Read(d); doc != nil && doc.Ref.Name != "" {
+			d.Object = doc.Ref
+		}
+	}
+	return all
 }
 
 // addDiagnostics counts the diagnostics, and lists those that the search finds, the gravest first.
@@ -34,7 +55,7 @@ func (v *view) addDiagnostics(all []snapshot.Diagnostic) {
 		default:
 			v.Infos++
 		}
-		if has(v.Query, d.Object.String(), d.Message, d.Path, d.Help, d.Policy, codeOf(d)) {
+		if has(v.Query, d.Object.String(), d.Position.File, d.Message, d.Path, d.Help, d.Policy, codeOf(d)) {
 			found = append(found, d)
 		}
 	}
@@ -77,6 +98,7 @@ func rows(ds []snapshot.Diagnostic) (all []finding) {
 		if d.Code != nil {
 			r.Title, r.Help = d.Code.Title, cmp.Or(d.Help, d.Code.Cure)
 		}
+		r.IsWaived = d.Code == engine.CodeWaived
 		if d.Object.Name != "" {
 			r.Link = objectLink(d.Object)
 		}

@@ -3,6 +3,8 @@ package page
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
+	"maps"
 	"net/url"
 	"regexp"
 	"slices"
@@ -90,6 +92,20 @@ func (v *view) answer() {
 	}
 	slices.SortFunc(involved, ir.Origin.Compare)
 	a.Sources = sources(slices.Compact(involved))
+}
+
+// Summary returns the verdict as one line. `chancery explain` writes a split as a route test does, and the page in words.
+func (a ask) Summary() string {
+	verdict := *a.Verdict
+	var shares []string
+	for _, backend := range slices.Sorted(maps.Keys(verdict.Backends)) {
+		shares = append(shares, fmt.Sprintf("%s (%.4g%%)", backend, verdict.Backends[backend]))
+	}
+	if shares != nil {
+		verdict.Backend = strings.Join(shares, " or ")
+		verdict.Backends = nil
+	}
+	return verdict.String()
 }
 
 // mostSuspects bounds the findings beside an answer.

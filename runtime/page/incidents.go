@@ -21,6 +21,7 @@ func Incidents(s State) []Incident {
 	if s.Result == nil || s.Result.Program == nil || s.Result.Admitted == nil {
 		return list
 	}
+	s.Findings = withSalvagedNames(s.Findings)
 	states, incidents := routeStates(&s, s.newTracker())
 	for _, x := range inTurns(slices.Concat(denials(s.Findings, states, incidents), incidents)) {
 		incident := Incident{Kind: x.Kind, Message: x.Message}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/grid"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
 	"github.com/chancery-gateway/chancery/runtime/modules"
@@ -25,11 +26,13 @@ type object struct {
 
 // followed is one of them. A route has Rules and Listeners, and another object Nodes.
 type followed struct {
-	Name, Position, Tenant, State string
-	Problems                      []string
-	Findings                      []finding
-	Results                       []policyResult
-	Backends                      []backendRow
+	Name, Position, State string
+	// Tenant and Owner are empty if the Namespace has no Tenant.
+	Namespace, Tenant, Owner string
+	Problems                 []string
+	Findings                 []finding
+	Results                  []policyResult
+	Backends                 []backendRow
 
 	Rules     listing[rule]
 	Listeners []rule
@@ -57,8 +60,15 @@ type policyResult struct {
 
 func (v *view) follow(name string, policies []policyRow) *object {
 	o := &object{Asked: name}
-	for _, found := range trace.Find(v.Result.Snapshot, name) {
-		f := followed{Name: found.Ref.String(), Position: found.Source.Position.String(), Tenant: v.tenant.owner(found.Ref)}
+	all := trace.Find(v.Result.Snapshot, name)
+	isUncompiled := len(all) == 0
+	if isUncompiled {
+		all = v.findUncompiled(name)
+	}
+	for _, found := range all {
+		f := followed{Name: found.Ref.String(), Position: found.Source.Position.String(), Namespace: found.Namespace}
+		f.Tenant = v.tenant.owner(found.Ref)
+		f.Owner = coverage.AdmitterOf(v.Result).TenantOwner(found.Namespace)
 		objects, refs := []*snapshot.Object{found}, []snapshot.Ref{found.Ref}
 		for _, generated := range v.Result.Intermediate.Generated {
 			if generated.Root().Ref == found.Ref && !generated.Withheld {
@@ -71,6 +81,12 @@ func (v *view) follow(name string, policies []policyRow) *object {
 		f.Results = policyResults(policies, isOwn)
 		if v.Summary != nil {
 			f.State = v.Summary.stateOf(refs)
+		}
+		if isUncompiled {
+			o.Found = append(o.Found, f)
+			continue
+		}
+		if v.Summary != nil {
 			for _, one := range objects {
 				f.Problems = append(f.Problems, v.Summary.causes(one)...)
 			}
@@ -84,6 +100,16 @@ func (v *view) follow(name string, policies []policyRow) *object {
 		o.Found = append(o.Found, f)
 	}
 	return o
+}
+
+// findUncompiled returns a stand-in for an object that only its diagnostics name, because it is unreadable or was dropped.
+func (v *view) findUncompiled(name string) []*snapshot.Object {
+	for _, d := range v.Findings {
+		if d.Object.Name != "" && strings.EqualFold(d.Object.String(), name) {
+			return []*snapshot.Object{{Ref: d.Object, Source: snapshot.Source{Position: d.Position}}}
+		}
+	}
+	return nil
 }
 
 // policyResults returns the results of the policies that check one of the objects. The failing ones come first.

@@ -127,6 +127,8 @@ type view struct {
 	// View is the only section on the page, or "" for the overview.
 	View                string
 	Tenant, Query, Host string
+	// OnlyPublic selects the routes of `chancery routes --public`.
+	OnlyPublic bool
 
 	Errors, Warnings, Infos int
 	Counts                  []count
@@ -144,8 +146,8 @@ type view struct {
 	Listed     listing[finding]
 	PolicyRows listing[policyRow]
 	Exceptions listing[exceptionRow]
-	ModuleRows listing[modules.Report]
-	Routes     listing[host]
+	ModuleRows listing[translatorRow]
+	Routes     routeList
 	NodeRows   listing[xds.NodeStatus]
 	Stuck      []refusal
 	// These are nil unless the query names an object or a policy.
@@ -180,8 +182,10 @@ type refusal struct {
 }
 
 func compose(s State, q url.Values) *view {
+	s.Findings = withSalvagedNames(s.Findings)
 	v := &view{State: s, View: viewOf(q), Ask: read(q), query: q,
 		Tenant: q.Get("tenant"), Query: strings.TrimSpace(q.Get("q")), Host: strings.ToLower(strings.TrimSpace(q.Get("host")))}
+	v.OnlyPublic = q.Get("access") == "public"
 	v.tenant.name = v.Tenant
 	if s.Result != nil {
 		v.tenant.grants = s.Result.Intermediate.Grants
@@ -193,8 +197,7 @@ func compose(s State, q url.Values) *view {
 	v.FirstPolicies = head(policies, summaryPolicies)
 	v.Grid = v.teamGrid(policies)
 	v.Matched = v.listMatched(policies)
-	isHealthy := func(m modules.Report) bool { return m.Stopped == "" && m.Error == "" }
-	v.ModuleRows = cut(v, "modules", moveToEnd(s.Modules, isHealthy))
+	v.ModuleRows = cut(v, "modules", translatorRows(s.Modules))
 	v.addNodeRows()
 	v.addChanges()
 	if s.Result == nil || s.Result.Program == nil {

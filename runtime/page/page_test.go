@@ -83,7 +83,7 @@ func full(name string) State {
 			Refused: []xds.NACK{{Node: name, Type: ir.TypeListener, Names: []string{name}, Text: name, Origins: ref}}}}}},
 		Validator: &validator.Status{Problem: name},
 		Policies:  []Policy{{ID: name, Tenant: name, Revision: name, Enforcement: name, Status: name, Why: name}},
-		Modules: []modules.Report{{Name: name, Source: name, Error: name, Breaker: name, Live: &modules.Version{Digest: "sha256:" + name, Version: name, Phases: []string{name}},
+		Modules: []modules.Report{{Name: "app/" + name, Source: name, Error: name, Breaker: name, Live: &modules.Version{Digest: "sha256:" + name, Version: name, Phases: []string{name}},
 			Candidate: &modules.Candidate{Version: name, Stage: name, Reason: name}}},
 	}
 }
@@ -221,7 +221,7 @@ func TestThousandsOfRoutes(t *testing.T) {
 		}
 		rc.VirtualHosts = append(rc.VirtualHosts, h)
 	}
-	for _, c := range []struct{ key, anchor, word string }{{"rp", "routes", "prefix /"}, {"fp", "findings", "about m"}} {
+	for _, c := range []struct{ key, anchor, word string }{{"rp", "routes", "/m"}, {"fp", "findings", "about m"}} {
 		seen, query, pages := map[string]int{}, "?view="+c.anchor, 0
 		severity := 0
 		for query != "" {
@@ -261,7 +261,7 @@ func TestThousandsOfRoutes(t *testing.T) {
 		t.Errorf("the overview has %d bytes and %d rows", len(body), strings.Count(body, "<tr>"))
 	}
 	found, _ := load(t, s, "?q=M7-42&host=H7.example&rp=99&fp=no")
-	if got := text(found); strings.Count(got, "prefix /m7-42/") != 1 || strings.Contains(got, "prefix /m7-41/") || !strings.Contains(got, "about m7-42") || strings.Contains(got, "about m7-41") {
+	if got := text(found); strings.Count(got, "/m7-42/") != 1 || strings.Contains(got, "/m7-41/") || !strings.Contains(got, "about m7-42") || strings.Contains(got, "about m7-41") {
 		t.Errorf("the search finds %s", got)
 	}
 	if got, _ := load(t, s, "?q=nothing-has-this"); !strings.Contains(text(got), "No diagnostics match the filter.") || !strings.Contains(text(got), "No routes match the filter.") {
@@ -317,7 +317,7 @@ func TestPageExplainsUnroutedRequests(t *testing.T) {
 		name, query string
 		want, never []string
 	}{
-		{"served", "url=shop.example.com/cart/1&method=POST", []string{"Verdict: reaches {", "POST http://shop.example.com/cart/1", "25 % forwarded", "75 % forwarded", "Mapping/app/canary"}, []string{"Diagnostics for matching objects"}},
+		{"served", "url=shop.example.com/cart/1&method=POST", []string{"Verdict: reaches canary.app:80 (25%) or cart.app:80 (75%)", "POST http://shop.example.com/cart/1", "25 % forwarded", "75 % forwarded", "Mapping/app/canary"}, []string{"Diagnostics for matching objects"}},
 		{"refused Mapping", "url=http://shop.example.com/pay/x", []string{"Verdict: status 404", "Diagnostics for matching objects", `there is no TLSContext "missing"`, "create the TLSContext"}, nil},
 		{"another host's", "url=http://shop.example.org/pay/x", []string{"Verdict: status 404"}, []string{"Diagnostics for matching objects"}},
 		{"another path's", "url=http://shop.example.com/payments", []string{"Verdict: status 404"}, []string{"Diagnostics for matching objects"}},
@@ -327,7 +327,7 @@ func TestPageExplainsUnroutedRequests(t *testing.T) {
 		{"redirect", "url=http://shop.example.com/moved/", []string{"Verdict: status 301, location http://new.example.com/moved/"}, nil},
 		{"no request", "url=ftp://x/", []string{"Invalid request:"}, []string{"Verdict"}},
 		{"no header", "url=http://shop.example.com/&headers=x-user", []string{"Invalid request:", `"x-user"`}, nil},
-		{"header", "url=http://shop.example.com/cart/&headers=x-a:+1%0D%0A%0D%0Ax-b:+2%0D%0A", []string{"Verdict: reaches {"}, nil},
+		{"header", "url=http://shop.example.com/cart/&headers=x-a:+1%0D%0A%0D%0Ax-b:+2%0D%0A", []string{"Verdict: reaches canary"}, nil},
 		{"object", "object=mapping/app/cart", []string{"Mapping/app/cart", "Route prefix /cart/", "cart.app:80", "Generated configuration"}, []string{"This object generates no configuration"}},
 		{"object that became nothing", "object=Mapping/app/pay", []string{"This object generates no configuration", `there is no TLSContext "missing"`}, nil},
 		{"no object", "object=Mapping/app/nobody", []string{"Object not found"}, nil},
@@ -349,7 +349,7 @@ func TestPageExplainsUnroutedRequests(t *testing.T) {
 		})
 	}
 	routes, _ := load(t, s, "?host=shop.example.com")
-	for _, want := range []string{"shop.example.com port 8080, clear text", "Defined by Host/app/shop", "cart.app:80", "/moved/"} {
+	for _, want := range []string{"/cart/ http:8080 public", "Mapping/app/canary", "cart.app:80", "/moved/"} {
 		if !strings.Contains(text(routes), want) {
 			t.Errorf("the routes lack %q: %s", want, text(routes))
 		}

@@ -26,8 +26,10 @@ type policyRow struct {
 	Bar           []segment
 	Idle, WhyIdle string
 	// IsOff means that the policy checks no object of any tenant.
-	IsOff   bool
-	failing int
+	IsOff bool
+	// RejectedEdit links to the error of a newer revision than the enforced one, or is "".
+	RejectedEdit string
+	failing      int
 	// messages has the policy's diagnostics for each object.
 	messages map[snapshot.Ref][]string
 }
@@ -45,13 +47,24 @@ var outcomeNames = map[coverage.Outcome]string{
 
 // policyRows lists the policies of the platform and of the selected tenants, the most urgent first.
 func (v *view) policyRows(diagnostics []snapshot.Diagnostic) (out []policyRow) {
-	onDeny := map[string]string{}
+	onDeny, rejectedEdits := map[string]string{}, map[string]string{}
+	kept := keptRevisionsOf(v.Findings)
 	for _, p := range cmp.Or(v.Coverage.Set, &engine.Set{}).Policies {
 		onDeny[p.ID] = p.Spec.OnDeny
+		rejectedEdits[p.ID] = kept.link(p)
 	}
-	byPolicy := map[string][]snapshot.Diagnostic{}
+	type violation struct {
+		policy  string
+		object  snapshot.Ref
+		code    *snapshot.Code
+		message string
+	}
+	byPolicy, isListed := map[string][]snapshot.Diagnostic{}, map[violation]bool{}
 	for _, d := range diagnostics {
-		if d.Policy != "" && d.Object.Name != "" {
+		// Each route of an object can have the same result, which differs only in its field.
+		key := violation{d.Policy, d.Object, d.Code, d.Message}
+		if d.Policy != "" && d.Object.Name != "" && !isListed[key] {
+			isListed[key] = true
 			byPolicy[d.Policy] = append(byPolicy[d.Policy], d)
 		}
 	}
@@ -61,6 +74,7 @@ func (v *view) policyRows(diagnostics []snapshot.Diagnostic) (out []policyRow) {
 		}
 		all := byPolicy[p.ID]
 		row := policyRow{Policy: p, OnDeny: cmp.Or(onDeny[p.ID], "remove"), messages: map[snapshot.Ref][]string{}}
+		row.RejectedEdit = rejectedEdits[p.ID]
 		row.Enforcement = cmp.Or(p.Enforcement, "deny")
 		row.Violations = rows(head(all, violationsShown))
 		if v.View == "" {
@@ -77,6 +91,40 @@ func (v *view) policyRows(diagnostics []snapshot.Diagnostic) (out []policyRow) {
 	return out
 }
 
+// keptRevisions has the objects and files whose edit was rejected, and whose previous revision stays active.
+type keptRevisions struct {
+	objects map[snapshot.Ref]bool
+	files   map[string]bool
+}
+
+func keptRevisionsOf(diagnostics []snapshot.Diagnostic) keptRevisions {
+	kept := keptRevisions{map[snapshot.Ref]bool{}, map[string]bool{}}
+	for _, d := range diagnostics {
+		switch {
+		case d.Code != engine.CodeLastKnownGood:
+		case d.Object.Name != "":
+			kept.objects[d.Object] = true
+		case d.Position.File != "":
+			kept.files[d.Position.File] = true
+		}
+	}
+	return kept
+}
+
+// link returns the URL of the errors in a policy's rejected edit, or "" if it has none.
+func (k keptRevisions) link(p *engine.Policy) string {
+	search := func(text string) string { return link(url.Values{"view": {"findings"}, "q": {text}}) }
+	if p.Object != nil && k.objects[p.Object.Ref] {
+		return search(p.Object.Ref.String())
+	}
+	for _, rule := range p.Rules {
+		if k.files[rule.Position.File] {
+			return search(rule.Position.File)
+		}
+	}
+	return ""
+}
+
 // IsFailing reports whether the policy is active, but cannot be evaluated for some objects.
 func (r policyRow) IsFailing() bool { return r.Status == coverage.StatusFailing }
 
@@ -90,7 +138,7 @@ func (r *policyRow) rank() (rank int) {
 	if r.Tenant != "" {
 		rank += 2
 	}
-	if !r.IsOff && !r.IsFailing() {
+	if !r.IsOff && !r.IsFailing() && r.RejectedEdit == "" {
 		rank++
 	}
 	return rank
@@ -160,7 +208,8 @@ func (r *policyRow) reasons(o *coverage.Object) []string {
 	if o.Reason != "" {
 		return []string{o.Reason}
 	}
-	return listset.Union(r.messages[o.Ref], r.messages[o.Source]...)
+	// The gateway no longer reports the other results for an object that one policy has removed.
+	return listset.Union(nil, slices.Concat(r.messages[o.Ref], r.messages[o.Source], o.Messages(r.ID))...)
 }
 
 // matchedObjects is one page of the objects behind a segment or a cell. Row is nil for an unknown policy.

@@ -3,43 +3,49 @@ package page
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/inventory"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/routetable"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/listset"
 	"github.com/chancery-gateway/chancery/runtime/trace"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// unfoldedRoutes is the length of a list that is short enough to show its healthy hosts too.
+// unfoldedRoutes is the length of a list that is short enough for the overview to show it unfolded.
 const unfoldedRoutes = 20
 
-// host is a host on all its ports, or the part of it that is on the page.
-type host struct {
-	*routetable.Host
-	Sources someLinks
-	// Own are the routes that Chancery adds, such as redirects to HTTPS.
-	Routes, Own   []route
-	Failing, Open bool
-	// More counts the routes that the overview omits.
-	More int
+// routeList is the part of the routes that is on the page.
+type routeList struct {
+	listing[host]
+	// Selected counts the routes that pass the filters. Public and Unknown divide those that `chancery routes --public` lists.
+	Selected, Public, Unknown int
 }
 
+// host has the routes of a host name that are on the page.
+type host struct {
+	Name          string
+	Routes        []route
+	Failing, Open bool
+	// Public and Unknown count as in routeList. More counts the routes that the overview omits.
+	Public, Unknown, More int
+}
+
+// route is a row of `chancery routes`.
 type route struct {
-	// Position counts from 1 within the host. Ports is nil if the route is on all ports of the host.
-	Position int
-	Ports    []routetable.Port
-	// Hosts is nil unless the route matches only some of the host's names.
-	Hosts  []string
-	Match  string
-	Guards []string
-	// Targets are where it forwards to; Action is what it does else.
+	inventory.Route
+	IsPublic bool
+	// Sources has several objects if they split the requests, as Mappings with a weight do.
+	Sources []source
+	// Targets are the backends of an HTTP route, with their shares. Action describes a redirect or response instead.
 	Targets []target
 	Action  string
-	Sources []source
+	origins []snapshot.Ref
 }
 
 // target is one cluster with its share of the requests.
@@ -48,162 +54,150 @@ type target struct {
 	counter            string
 }
 
-// place is a row of a host. A host without routes has one place with the position 0.
-type place struct {
-	host     *routetable.Host
-	position int
-	failing  bool
-}
-
-// isFailing reports whether a route has a problem. Chancery's own 403 rejects only the form of a request, such as another spelling
-// of a guarded path, so a healthy host has such routes too.
-func (v *view) isFailing(r *ir.Route) bool {
-	isClosed := r.Blocking() == ir.FailedClosed && !rejectsForm(r)
-	return isClosed || slices.ContainsFunc(r.Origins, v.Summary.isFailing)
-}
-
-func rejectsForm(r *ir.Route) bool {
-	return r.Direct != nil && slices.Contains([]ir.Reason{ir.ReasonAmbiguous, ir.ReasonClearText, ir.ReasonClientCA}, r.Direct.Reason)
-}
-
-// places returns the rows that pass the page's filters. The hosts with a failing route come first.
-func (v *view) places(hosts []*routetable.Host, objects *snapshot.Snapshot) []place {
-	tenant := v.tenant
-	isFailing := func(row routetable.Row) bool {
-		isOfWholeHost := row.Route.Own || len(row.Route.Origins) == 0
-		return v.isFailing(row.Route) && (isOfWholeHost || tenant.selects(row.Route.Origins...))
+// listRoutes returns the rows of `chancery routes` for the served configuration. It omits the health probes, as that command does.
+func (v *view) listRoutes() (all []route) {
+	in := inventory.Input{Result: new(*v.Result), Admitter: coverage.AdmitterOf(v.Result), Installed: map[snapshot.Ref]bool{}}
+	in.Admitted = cmp.Or(in.Admitted, in.Snapshot)
+	in.Diagnostics = v.Findings // The compiler's own lack the errors of removed objects.
+	if v.Summary != nil {
+		for ref := range v.Summary.states {
+			in.Installed[ref] = true
+		}
 	}
-	kept := map[bool][]place{}
+	for _, r := range inventory.List(in) {
+		if r.IsProbe() {
+			continue
+		}
+		row := route{Route: r.ForTable(), IsPublic: r.MayBePublic(), origins: []snapshot.Ref{r.Ref()}}
+		if compiled := r.Compiled(); compiled != nil {
+			others := slices.DeleteFunc(slices.Clone(compiled.Origins), func(o ir.Origin) bool { return !o.IsRoute() })
+			row.origins = listset.Union(row.origins, routetable.WrittenOrigins(in.Admitted, others)...)
+		}
+		all = append(all, row)
+	}
+	return all
+}
+
+// selectsRoute reports whether a route passes the page's filters.
+func (v *view) selectsRoute(r route) bool {
+	if v.OnlyPublic && !r.IsPublic {
+		return false
+	}
+	if !v.tenant.selects(r.origins...) || !v.selectsHost(r.Host) {
+		return false
+	}
+	texts := slices.Concat([]string{r.Host, r.Path, r.Access, r.Tenant, r.Owner}, r.Backends, r.Guards)
+	for _, o := range r.origins {
+		texts = append(texts, o.String())
+	}
+	return has(v.Query, texts...)
+}
+
+// selectsHost reports whether one of a row's host names contains the filter, or is a wildcard for it. The filter's port does not
+// count, because users copy it from a URL, and still look for all routes of the name.
+func (v *view) selectsHost(names string) bool {
+	wanted := hostname.WithoutPort(v.Host)
+	for name := range strings.SplitSeq(names, ", ") {
+		if strings.Contains(name, wanted) || hostname.Covers(hostname.WithoutPort(name), wanted) {
+			return true
+		}
+	}
+	return false
+}
+
+// selectedHosts returns the hosts with their routes that pass the filters. The hosts with a failing route come first.
+func (v *view) selectedHosts() (hosts []host) {
+	byName := map[string]*host{}
+	for _, r := range v.listRoutes() {
+		if !v.selectsRoute(r) {
+			continue
+		}
+		h := cmp.Or(byName[r.Host], &host{Name: r.Host})
+		byName[r.Host] = h
+		h.Routes = append(h.Routes, r)
+		h.Failing = h.Failing || slices.ContainsFunc(r.origins, v.Summary.isFailing)
+		switch {
+		case r.WhyUnknown() != "":
+			h.Unknown++
+		case r.IsPublic:
+			h.Public++
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		hosts = append(hosts, *byName[name])
+	}
+	return moveToEnd(hosts, func(h host) bool { return !h.Failing })
+}
+
+// findRoutes returns the selected routes under their hosts. A page counts routes, and the overview counts hosts.
+func (v *view) findRoutes() (list routeList) {
+	hosts := v.selectedHosts()
 	for _, h := range hosts {
-		if !slices.ContainsFunc(h.Domains, func(d string) bool { return strings.Contains(d, v.Host) }) {
-			continue
-		}
-		failing := slices.ContainsFunc(h.Rows, isFailing)
-		if len(h.Rows) == 0 && tenant.selects(h.Origins...) && has(v.Query, append(names(h.Origins), h.Domains...)...) {
-			kept[failing] = append(kept[failing], place{host: h})
-		}
-		for i, row := range h.Rows {
-			matches := v.Query == "" || has(v.Query, append(texts(row.Route, objects), h.Domains...)...)
-			if matches && tenant.selects(row.Route.Origins...) {
-				kept[failing] = append(kept[failing], place{h, i + 1, failing})
-			}
-		}
+		list.Selected += len(h.Routes)
+		list.Public += h.Public
+		list.Unknown += h.Unknown
 	}
-	return append(kept[true], kept[false]...)
-}
-
-// findRoutes returns the routes that pass the filters, in the order in which Envoy tries them, under their hosts. A page counts
-// routes, and the overview counts hosts.
-func (v *view) findRoutes() listing[host] {
-	objects := cmp.Or(v.Result.Admitted, snapshot.Empty())
-	kept := v.places(routetable.Hosts(v.Result.Program, rowKey(v.clusters)), objects)
 	if v.isPaged("routes") {
-		page := cut(v, "routes", kept)
-		hosts := listing[host]{pager: page.pager}
-		for _, places := range byHost(page.Rows) {
-			h := v.host(places, objects)
-			h.Open = h.Failing || v.Query+v.Host != "" || len(kept) <= unfoldedRoutes
-			hosts.Rows = append(hosts.Rows, h)
+		list.listing = v.pageOfRoutes(hosts)
+	} else {
+		list.listing = cut(v, "routes", hosts)
+		for i := range list.Rows {
+			h := &list.Rows[i]
+			h.More = max(0, len(h.Routes)-unfoldedRoutes)
+			h.Routes = head(h.Routes, unfoldedRoutes)
+			h.Open = list.Selected <= unfoldedRoutes
 		}
-		return hosts
 	}
-	first := cut(v, "routes", byHost(kept))
-	hosts := listing[host]{pager: first.pager}
-	for _, places := range first.Rows {
-		h := v.host(head(places, unfoldedRoutes), objects)
-		h.More = max(0, len(places)-unfoldedRoutes)
-		h.Open = len(kept) <= unfoldedRoutes
-		hosts.Rows = append(hosts.Rows, h)
+	for _, h := range list.Rows {
+		for i := range h.Routes {
+			v.describe(&h.Routes[i])
+		}
 	}
-	return hosts
+	return list
 }
 
-func byHost(places []place) (groups [][]place) {
-	for i, p := range places {
-		if i == 0 || p.host != places[i-1].host {
-			groups = append(groups, nil)
-		}
-		groups[len(groups)-1] = append(groups[len(groups)-1], p)
+// pageOfRoutes returns the hosts that have routes on the page, with only those routes.
+func (v *view) pageOfRoutes(hosts []host) listing[host] {
+	var all []route
+	byName := map[string]host{}
+	for _, h := range hosts {
+		all = append(all, h.Routes...)
+		byName[h.Name] = h
 	}
-	return groups
+	page := cut(v, "routes", all)
+	list := listing[host]{pager: page.pager}
+	for i, r := range page.Rows {
+		if i == 0 || r.Host != page.Rows[i-1].Host {
+			h := byName[r.Host]
+			h.Routes = nil
+			h.Open = true
+			list.Rows = append(list.Rows, h)
+		}
+		last := &list.Rows[len(list.Rows)-1]
+		last.Routes = append(last.Routes, r)
+	}
+	return list
 }
 
-// host describes some places of one host.
-func (v *view) host(places []place, objects *snapshot.Snapshot) host {
-	h := host{Host: places[0].host, Failing: places[0].failing}
-	h.Sources = v.someLinks("routes", sources(routetable.WrittenOrigins(objects, h.Origins)))
-	for _, p := range places {
-		if p.position == 0 {
-			continue
-		}
-		row := h.Rows[p.position-1]
-		shown := describe(row.Route, v.clusters)
-		shown.Position = p.position
-		shown.Match = v.describer.Match(&row.Route.Match)
-		if hosts := row.Route.Match.HostsOn(h.Domains); !slices.Equal(hosts, new(ir.Match).HostsOn(h.Domains)) {
-			shown.Hosts = listset.Union(nil, hosts...)
-		}
-		shown.Sources = sources(routetable.WrittenOrigins(objects, row.Route.Origins))
-		shown.Guards = guards(slices.Concat(row.Chains...), row.Route)
-		if len(row.Ports) < len(h.Ports) {
-			shown.Ports = row.Ports
-		}
-		if isOwn(row.Route) {
-			h.Own = append(h.Own, shown)
-		} else {
-			h.Routes = append(h.Routes, shown)
-		}
-	}
-	return h
-}
-
-// rowKey returns the key for routetable.Hosts.
-func rowKey(clusters map[string]*ir.Cluster) func(*ir.Route, []*ir.FilterChain) string {
-	described := map[*ir.Route]string{} // A route for "*" is part of every host.
-	return func(r *ir.Route, chains []*ir.FilterChain) string {
-		if described[r] == "" {
-			described[r] = fmt.Sprint(describe(r, clusters), r.Origins)
-		}
-		// Thousands of chains can share a route, so only the rows on the page compare them all.
-		names := guards(chains[:min(1, len(chains))], r)
-		return described[r] + strings.Join(names, ",")
+// describe adds the texts that only the routes on the page need.
+func (v *view) describe(r *route) {
+	r.Sources = sources(r.origins)
+	switch compiled := r.Compiled(); {
+	case compiled == nil:
+		r.Action = strings.Join(r.Backends, ", ")
+	case compiled.Forward == nil:
+		r.Action = trace.Action(compiled)
+	default:
+		r.Targets = targets(compiled.Forward.Clusters, v.clusters)
+		r.Action = strings.Join(r.Backends[len(r.Targets):], ", ") // the mirrors
 	}
 }
 
-// isOwn reports whether Chancery added the route, and not in place of a user's route.
-func isOwn(r *ir.Route) bool {
-	isProbe := strings.HasSuffix(r.Name, "_probe_mapping") // An object's name cannot have an underscore.
-	isAdded := r.Own || isProbe
-	isHarmless := r.Blocking() == ir.NotBlocked || r.Name == ir.AmbiguousRouteName
-	return isAdded && isHarmless
-}
-
-// texts are what a search looks at, without the cost of putting the route in words.
-func texts(r *ir.Route, objects *snapshot.Snapshot) []string {
-	all := append(names(routetable.WrittenOrigins(objects, r.Origins)), r.Match.Path)
-	if r.Forward != nil {
-		for _, c := range r.Forward.Clusters {
-			all = append(all, c.Cluster)
-		}
-	}
-	return all
-}
-
-func names(origins []ir.Origin) (all []string) {
-	for _, o := range origins {
-		all = append(all, o.String())
-	}
-	return all
-}
-
-func describe(r *ir.Route, clusters map[string]*ir.Cluster) route {
-	out := route{Match: matchtext.ForReading(r.Match)}
-	if r.Forward == nil {
-		out.Action = trace.Action(r)
-		return out
-	}
-	out.Targets = targets(r.Forward.Clusters, clusters)
-	return out
+// RoutesLink returns the URL of the view of routes, with one filter changed.
+func (v *view) RoutesLink(key, value string) string {
+	q := v.filters("routes")
+	q.Set(key, value)
+	return link(q)
 }
 
 func targets(weighted []ir.WeightedCluster, clusters map[string]*ir.Cluster) (all []target) {

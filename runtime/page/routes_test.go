@@ -5,6 +5,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/routetable"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -31,5 +32,26 @@ func TestRouteTableNamesTheCustomObject(t *testing.T) {
 	objects := snapshot.Empty().Derive([]*snapshot.Object{app, generated}, nil, nil)
 	if got := routetable.WrittenOrigins(objects, []ir.Origin{generated.Ref, app.Ref}); len(got) != 1 || got[0] != app.Ref {
 		t.Errorf("got %v, want only the App", got)
+	}
+}
+
+func TestRouteFilters(t *testing.T) {
+	t.Parallel()
+	s := site(t, objecttest.Manifest("AuthService", "default/auth", "auth_service: auth"),
+		objecttest.Manifest("Host", "app/wide", "hostname: '*.wide.test', requestPolicy: {insecure: {action: Route}}"),
+		objecttest.Manifest("Mapping", "app/wide", "hostname: '*.wide.test', prefix: /, service: wide"),
+		objecttest.Manifest("TCPMapping", "app/db", "port: 5432, service: 'db:5432'"),
+		mapping("app/open", "prefix: /open/, service: web, bypass_auth: true"),
+		mapping("app/login", "prefix: /login/, service: web"),
+		mapping("app/moved", "prefix: /moved/, service: other.test, host_redirect: true"),
+		mapping("app/invalid", "prefix: /pay/, service: pay, tls: missing"))
+	for query, want := range map[string][]string{
+		"":                            {"Public routes: 2 of 7", "authenticated authService", "tcp:5432 public"},
+		"access=public":               {"app/open", "app/db", "unknown error CH-", "!app/login", "!app/moved", "!app/wide"},
+		"host=a.wide.test:8080":       {"Mapping/app/wide", "!app/open"},
+		"host=wide.test&q=authServic": {"Mapping/app/wide", "!app/db"},
+		"access=public&q=login":       {"No routes match the filter."},
+	} {
+		expectText(t, s, "?view=routes&"+query, want...)
 	}
 }

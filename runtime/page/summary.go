@@ -60,7 +60,7 @@ type summary struct {
 	Incidents listing[incidentRow]
 	// Failing are the routes that are not fully served, with or without an incident.
 	Failing listing[source]
-	// Backends have returned 5xx in the period. RoutesWith5xx counts their routes.
+	// Backends have returned 5xx since Envoy's start. RoutesWith5xx counts the routes of those that did so in the period.
 	Backends      listing[backendRow]
 	RoutesWith5xx int
 
@@ -159,7 +159,7 @@ func routeStates(gateway *State, tracker *serving.Tracker) (map[snapshot.Ref]rou
 		if isDenial(d) {
 			isDenied[d.Object] = true
 		}
-		if d.Object.IsRoute() { // an unreadable route is in no snapshot
+		if d.Object.IsRoute() && d.Object.Name != "" { // an unreadable route is in no snapshot
 			states[d.Object] = inactive
 		}
 	}

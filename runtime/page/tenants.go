@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/grid"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -49,6 +51,18 @@ func (v *view) addTenants() {
 	selected := slices.DeleteFunc(slices.Clone(v.AllTenants), func(t *tenantRow) bool { return v.Tenant != "" && t.Name != v.Tenant })
 	slices.SortStableFunc(selected, func(a, b *tenantRow) int { return cmp.Or(b.Errors-a.Errors, b.Warnings-a.Warnings) })
 	v.Tenants = cut(v, "tenants", selected)
+}
+
+// UnknownTenant returns the message about a selected tenant that does not exist, or "". Its empty page would look healthy.
+func (v *view) UnknownTenant() string {
+	var known []string
+	for _, t := range v.AllTenants {
+		known = append(known, t.Name)
+	}
+	if v.Tenant == "" || v.Result == nil || slices.Contains(known, v.Tenant) {
+		return ""
+	}
+	return strings.TrimSuffix(fmt.Sprintf("There is no tenant %q; %s", v.Tenant, api.DidYouMean(v.Tenant, known)), "; ")
 }
 
 // Grants returns the tenant's hosts, paths and ports.

@@ -55,8 +55,14 @@ func viewOf(q url.Values) string {
 func (v *view) Shows(name string) bool { return v.View == "" || v.View == name }
 
 // Link returns the URL of a section's view with the page's filters. The name "" is the overview.
-func (v *view) Link(name string) string {
-	return link(url.Values{"view": {name}, "tenant": {v.Tenant}, "q": {v.Query}, "host": {v.Host}})
+func (v *view) Link(name string) string { return link(v.filters(name)) }
+
+func (v *view) filters(view string) url.Values {
+	q := url.Values{"view": {view}, "tenant": {v.Tenant}, "q": {v.Query}, "host": {v.Host}}
+	if v.OnlyPublic {
+		q.Set("access", "public")
+	}
+	return q
 }
 
 // WithoutTenant returns the URL of this page for all tenants.
@@ -106,7 +112,8 @@ func link(q url.Values) string {
 // isPaged reports whether the section has pages, and not only its first rows. The results of a search have them in the overview too.
 func (v *view) isPaged(name string) bool {
 	searchesFindings := name == "findings" && v.Query != ""
-	searchesRoutes := name == "routes" && v.Query+v.Host != ""
+	hasRouteFilter := v.Query+v.Host != "" || v.OnlyPublic
+	searchesRoutes := name == "routes" && hasRouteFilter
 	return v.View != "" || searchesFindings || searchesRoutes || v.query.Has(sections[name].pageKey)
 }
 

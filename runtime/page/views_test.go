@@ -42,11 +42,11 @@ func TestBackendsWith5xxResponses(t *testing.T) {
 		mapping("other/cart", "prefix: /other/, service: cart, stats_name: cart"),
 		mapping("app/pay", "prefix: /pay/, service: pay"), mapping("app/web", "prefix: /, service: web"))
 	expectText(t, s, "", "has no running Envoy", "guide on metrics", "!No backend has returned 5xx")
-	expectText(t, withCounters(t, s, ""), "", "No backend has returned 5xx: Envoy of pod-1")
+	expectText(t, withCounters(t, s, ""), "", "No backend has returned 5xx since the start of the Envoy of pod-1")
 	s = withCounters(t, s, "cluster.cart.upstream_rq_5xx: 2\ncluster.cart.upstream_rq_completed: 8\ncluster.pay_app.upstream_rq_5xx: 30\n"+
 		"cluster.pay_app.upstream_rq_completed: 30\ncluster.web_app.upstream_rq_completed: 5\n")
 	expectText(t, s, "", "3 with a failing backend", "Envoy of pod-1, from Envoy's start to 00:01:00 UTC",
-		"pay.app:80 30 of 30 Mapping/app/pay cart.app:80, cart.other:80 2 of 8 Mapping/app/cart", "!0 of 5")
+		"pay.app:80 30 of 30 30 of 30 Mapping/app/pay cart.app:80, cart.other:80 2 of 8 2 of 8 Mapping/app/cart", "!0 of 5")
 	expectText(t, s, "?object=Mapping/app/cart", "cart.app:80 counted together with cart.other:80 2 of 8", "cart.app:80: 5xx in 2 of 8 responses")
 	expectText(t, s, "?object=Mapping/app/web", "web.app:80 0 of 5", "!5xx in")
 }
@@ -74,7 +74,7 @@ func TestPageHidesValuesThatCanBeCredentials(t *testing.T) {
 		}
 	}
 	for query, shown := range map[string]string{
-		"": "x-key", "?view=routes": "x-admin", "?url=shop.test:8080/&headers=host:shop.test": "authorization: (hidden)",
+		"": "x-key", "?view=routes": "authorization", "?url=shop.test:8080/&headers=host:shop.test": "authorization: (hidden)",
 		"?object=Mapping/app/beta": "x-key", "?object=Mapping/app/web": "set-cookie", "?object=Host/app/shop": "shop.test",
 	} {
 		if _, body := load(t, s, query); strings.Contains(body, "SECRET") || !strings.Contains(body, shown) {
@@ -88,12 +88,10 @@ func TestPageHidesValuesThatCanBeCredentials(t *testing.T) {
 
 func TestHostIsAProblemOnlyIfARouteHasOne(t *testing.T) {
 	t.Parallel()
-	for reason, want := range map[ir.Reason]string{ir.ReasonAmbiguous: "!clear text problem", ir.ReasonFailClosed: "clear text problem"} {
-		s := site(t, mapping("app/web", "prefix: /, service: web"))
-		h := s.Result.Program.RouteConfigs[0].VirtualHosts[0]
-		h.Routes = append(h.Routes, (&ir.Route{Match: ir.Match{PathKind: ir.PathPrefix, Path: "/admin"}}).Closed(403, true).Because(reason))
-		expectText(t, s, "", want)
-	}
+	web := mapping("app/web", "prefix: /, service: web")
+	expectText(t, site(t, web), "?view=routes", "shop.test 1 public Routes of", "Public routes: 2 of 2 ·")
+	invalid := mapping("app/pay", "prefix: /pay/, service: pay, tls: missing")
+	expectText(t, site(t, web, invalid), "?view=routes", "shop.test 1 public problem", "2 of 3 , and 1 with unknown access")
 }
 
 func TestExplainedRequestHasTheDenialOfARemovedRoute(t *testing.T) {

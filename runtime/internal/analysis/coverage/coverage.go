@@ -52,6 +52,18 @@ type Object struct {
 	Ref, Source snapshot.Ref
 	// Reason explains why the object is Skipped. The policy's diagnostics explain the other outcomes.
 	Reason string
+
+	findings []snapshot.Diagnostic
+}
+
+// Messages returns the messages of a policy's results for the object.
+func (o *Object) Messages(policy string) (messages []string) {
+	for i := range o.findings {
+		if d := &o.findings[i]; d.Policy == policy {
+			messages = append(messages, d.Message)
+		}
+	}
+	return messages
 }
 
 // Policy has the objects of one policy.
@@ -140,7 +152,7 @@ func Of(r *translators.Result, diagnostics []snapshot.Diagnostic) Report {
 }
 
 func (r Report) addDecision(v *policies.Verdict, unchecked map[string]map[snapshot.Ref]string, served *classes.Lookup) {
-	object := &Object{Ref: v.Object.Ref, Source: v.Source}
+	object := &Object{Ref: v.Object.Ref, Source: v.Source, findings: slices.Clone(v.Findings)}
 	for _, id := range v.Asked {
 		outcome := Passing
 		for i := range v.Findings {

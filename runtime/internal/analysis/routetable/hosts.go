@@ -2,7 +2,6 @@
 package routetable
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -16,14 +15,9 @@ type Port struct {
 	Transport string
 }
 
-// String returns a text such as "port 443, TLS".
-func (p Port) String() string { return fmt.Sprintf("port %d, %s", p.Number, p.Transport) }
-
 // Host joins the virtual hosts that have the same domains. The rows of each port are in the order in which Envoy tries them.
 type Host struct {
 	Domains []string
-	Origins []ir.Origin
-	Ports   []Port
 	Rows    []Row
 }
 
@@ -52,8 +46,6 @@ func Hosts(p *ir.Program, key func(*ir.Route, []*ir.FilterChain) string) (hosts 
 				rows[i] = Row{r, ports[config.Name], own, key(r, own[0])}
 			}
 			h := byDomains[domains]
-			h.Origins = listset.Union(h.Origins, v.Origins...)
-			h.Ports = listset.Union(h.Ports, ports[config.Name]...)
 			h.Rows = merge(h.Rows, rows)
 		}
 	}
