@@ -47,7 +47,7 @@ func TestDiagnosticsPage(t *testing.T) {
 		return string(body)
 	}
 	for query, want := range map[string][]string{
-		"": {"<!DOCTYPE html>", "<strong>ready</strong>", "running, LIVE", "Mapping/app/bad", "prefix /good/", ": 1 sent"},
+		"": {"<!DOCTYPE html>", "<strong>ready</strong>", "running, LIVE", "Mapping/app/bad", "<code>/good/</code>", ": 1 sent"},
 		fmt.Sprintf("url=http://shop.example.com:%d/bad/", port): {"Verdict: status 404", "Host/app/h"},
 		"url=http://shop.example.com/bad/":                       {"Diagnostics for matching objects", "spec.weight"},
 		"object=Mapping/app/good":                                {"Generated configuration", "127.0.0.1:9"},
