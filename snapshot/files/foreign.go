@@ -126,6 +126,8 @@ func mayBeDamagedObject(d *manifest.Document) bool {
 	switch d.Err.Code {
 	case manifest.Encoding, manifest.TooBig, manifest.TooDeep:
 		return true // the content is unknown
+	case manifest.ItemsOutsideList:
+		return true
 	case manifest.NotObject:
 		return false
 	case manifest.Template:

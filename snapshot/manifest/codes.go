@@ -34,6 +34,9 @@ var (
 	NoJSONForm = snapshot.Unreadable.Code("CH-FILE-010", "Value cannot be represented in JSON",
 		"Kubernetes objects are JSON, which has no infinity, NaN or custom YAML tags.",
 		"Quote the value, or use another value.")
+	ItemsOutsideList = snapshot.Unreadable.Code("CH-FILE-012", "Items in an object that is not a List",
+		"kubectl, Helm and Argo CD treat every document with the top-level field items as a list. They apply the items instead of the object.",
+		"Remove the field, or move the items to documents of their own.")
 
 	codeMergeOrder = snapshot.Notice.Code("CH-FILE-011", "A merge key overrides an earlier key",
 		"kubectl lets a merge key (<<) override the keys before it, although the YAML specification does not.",

@@ -292,6 +292,8 @@ func (s *stream) object(line int, text, out []byte, head topLevelFields) {
 		s.emissary(line, text, out)
 	case head.isList(out):
 		s.list(line, text, out, head)
+	case head.hasStrayItems(out):
+		s.fail(line, text, strayItems)
 	default:
 		s.add(text, Document{JSON: out, Position: snapshot.Position{File: s.file, Line: line}, Text: text})
 	}

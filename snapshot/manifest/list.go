@@ -21,6 +21,18 @@ func (h topLevelFields) isList(out []byte) bool {
 	return h.items != nil && bytes.HasSuffix(out[h.kind.start:h.kind.end], listSuffix)
 }
 
+// hasStrayItems reports whether Kubernetes would read an object of another kind as a list, even if items is empty or null.
+func (h topLevelFields) hasStrayItems(out []byte) bool {
+	isForKubernetes := h.kind != span{} && bytes.Contains(out, []byte(`"apiVersion"`))
+	return h.items != nil && !h.isList(out) && isForKubernetes
+}
+
+var strayItems = problem{
+	code:    ItemsOutsideList,
+	message: "the object has the top-level field items, so Kubernetes applies those items instead of the object",
+	help:    "remove the field, or move the items to documents of their own",
+}
+
 // itemType returns the apiVersion and kind members that a typed list implies for its items, and "" for a plain List.
 func (h topLevelFields) itemType(out []byte) string {
 	// kind keeps its opening quote. The lengths are limited because each item gets a copy.
@@ -65,10 +77,14 @@ func (s *stream) item(index, line int, text, out []byte) {
 			help: "each item of a List must be a complete object"})
 		return
 	}
-	if bytes.Contains(out, listSuffix) { // spares most items a second scan
+	if bytes.Contains(out, []byte(`"items"`)) { // spares most items a second scan
 		if c := (checker{data: out}); c.check() == nil {
-			if head := c.topLevelFields(); head.isList(out) {
+			switch head := c.topLevelFields(); {
+			case head.isList(out):
 				s.list(line, nil, out, head)
+				return
+			case head.hasStrayItems(out):
+				s.fail(line, out, strayItems)
 				return
 			}
 		}
