@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -35,15 +34,20 @@ type applicationSpec struct {
 }
 
 type argoSource struct {
-	RepoURL        string         `json:"repoURL"`
-	Path           string         `json:"path"`
-	TargetRevision any            `json:"targetRevision"`
-	Chart          string         `json:"chart"`
-	Ref            string         `json:"ref"`
-	Helm           argoHelm       `json:"helm"`
-	Kustomize      kustomizeEdit  `json:"kustomize"`
-	Directory      find.Directory `json:"directory"`
-	Plugin         any            `json:"plugin"`
+	RepoURL        string        `json:"repoURL"`
+	Path           string        `json:"path"`
+	TargetRevision any           `json:"targetRevision"`
+	Chart          string        `json:"chart"`
+	Ref            string        `json:"ref"`
+	Helm           argoHelm      `json:"helm"`
+	Kustomize      kustomizeEdit `json:"kustomize"`
+	Directory      argoDirectory `json:"directory"`
+	Plugin         any           `json:"plugin"`
+}
+
+type argoDirectory struct {
+	find.Directory
+	DisableExtensionFilter bool `json:"disableExtensionFilter"`
 }
 
 type argoHelm struct {
@@ -166,10 +170,11 @@ func (s *step) addArgoSource(spec applicationSpec, source argoSource) error {
 	case source.Path == "" && source.Ref != "": // it only supplies values files
 		return nil
 	}
-	isDirectory, isHelm := source.Directory != find.Directory{}, !reflect.ValueOf(source.Helm).IsZero()
+	// Argo CD removes the empty options of an Application, so they select no tool.
+	usesTool := map[string]bool{"directory": source.Directory != argoDirectory{}, "helm": !reflect.ValueOf(source.Helm).IsZero()}
 	root, err := s.argoCheckout(source.RepoURL, revision)
 	if gap, isElsewhere := errors.AsType[*gapError](err); isElsewhere {
-		if !isHelm {
+		if !usesTool["helm"] {
 			return gap.withInput(s.sourceDigest())
 		}
 		// In a fork, the other repository is this one.
@@ -182,9 +187,10 @@ func (s *step) addArgoSource(spec applicationSpec, source argoSource) error {
 	if !isDir(s.dir) {
 		return errors.New("the path " + source.Path + " is not a directory")
 	}
-	if err := s.overrideSource(&source); err != nil {
+	if err := s.overrideSource(&source, usesTool); err != nil {
 		return err
 	}
+	isDirectory, isHelm := usesTool["directory"], usesTool["helm"]
 	var docs []manifest.Document
 	switch hasKustomization := files.KustomizationFile(s.dir) != ""; {
 	case source.Plugin != nil && hasKustomization:
@@ -242,8 +248,9 @@ func (s *step) argoCheckout(url, revision string) (string, error) {
 	return root, err
 }
 
-// overrideSource applies the files with which a directory overrides its Application's parameters.
-func (s *step) overrideSource(source *argoSource) error {
+// overrideSource applies the files with which a directory overrides its Application's parameters. They can select another
+// tool, even with empty options, so it updates usesTool.
+func (s *step) overrideSource(source *argoSource, usesTool map[string]bool) error {
 	for _, name := range []string{".argocd-source.yaml", ".argocd-source-" + s.owner.ref.Name + ".yaml"} {
 		overrides, err := s.readValues(filepath.Join(s.dir, name))
 		if errors.Is(err, errMissing) {
@@ -255,15 +262,24 @@ func (s *step) overrideSource(source *argoSource) error {
 		if err := json.Unmarshal(document.Encode(overrides), source); err != nil {
 			return fmt.Errorf("%s: %w", name, describeInvalid(err))
 		}
+		for tool := range usesTool {
+			if options, isSet := overrides[tool]; isSet {
+				usesTool[tool] = options != nil
+			}
+		}
+		if usesTool["directory"] && usesTool["helm"] {
+			return fmt.Errorf("with %s, the source has both directory and helm, which Argo CD rejects; remove one of them", name)
+		}
 	}
 	return nil
 }
 
-func (s *step) readArgoDirectory(options find.Directory) (docs []manifest.Document, err error) {
+func (s *step) readArgoDirectory(options argoDirectory) (docs []manifest.Document, err error) {
 	isSelected, err := options.Matcher()
 	if err != nil {
 		return nil, err
 	}
+	unread := map[string]string{}
 	err = s.walkDir(s.dir, func(path string, entry fs.DirEntry) error {
 		switch extension := filepath.Ext(path); {
 		case entry.IsDir() && !options.Recurse:
@@ -280,9 +296,16 @@ func (s *step) readArgoDirectory(options find.Directory) (docs []manifest.Docume
 				s.markRead(path)
 				docs = append(docs, s.located(manifest.Documents(path, data))...)
 			}
+		case options.DisableExtensionFilter:
+			s.markRead(path)
+			unread[relative(s.dir, path)] = s.digestOf(path)
 		}
 		return nil
 	})
+	if options.DisableExtensionFilter {
+		const message = "with directory.disableExtensionFilter, Argo CD also deploys files with other extensions, which are not read"
+		s.report(unchecked("name the manifests *.yaml, and remove that field", message).withInput(unread))
+	}
 	return docs, err
 }
 
@@ -303,105 +326,4 @@ func (s *step) addArgoChart(spec applicationSpec, source argoSource, r *release)
 	document.SetNamespace(docs, r.Namespace, false)
 	s.addGenerated(docs)
 	return err
-}
-
-// argoValues combines the values of a source in Argo CD's order. If chart is nil, the files of a remote chart are left out.
-func (s *step) argoValues(spec applicationSpec, options argoHelm, chart helm.Chart) (values map[string]any, err error) {
-	for _, name := range options.ValueFiles {
-		texts, err := s.readArgoFiles(spec, name, chart)
-		if isIgnored := options.IgnoreMissingValueFiles && errors.Is(err, errMissing); err != nil && !isIgnored {
-			return nil, err
-		}
-		for _, text := range texts {
-			parsed, err := s.valuesFile(name, text)
-			if err != nil {
-				return nil, err
-			}
-			values = helm.Merge(values, parsed)
-		}
-	}
-	inline := options.ValuesObject
-	if inline == nil { // valuesObject replaces values
-		if inline, err = s.valuesFile("helm.values", []byte(options.Values)); err != nil {
-			return nil, err
-		}
-	}
-	values = helm.Merge(values, inline)
-	for _, p := range options.Parameters {
-		if values, err = helm.Set(values, p.Name, helm.ParseValue(s.expandBuildEnvironment(spec, scalarText(p.Value)), p.ForceString)); err != nil {
-			return nil, err
-		}
-	}
-	for _, p := range options.FileParameters {
-		texts, err := s.readArgoFiles(spec, p.Path, chart)
-		if err != nil {
-			return nil, err
-		}
-		if values, err = helm.Set(values, p.Name, string(bytes.Join(texts, nil))); err != nil {
-			return nil, err
-		}
-	}
-	return values, nil
-}
-
-// readArgoFiles returns the files that an item of valueFiles names: in the chart, in the repository, or in the source "$REF".
-func (s *step) readArgoFiles(spec applicationSpec, name string, chart helm.Chart) (texts [][]byte, err error) {
-	dir := s.dir
-	first, rest, _ := strings.Cut(name, "/")
-	i := slices.IndexFunc(spec.Sources, func(source argoSource) bool { return source.Ref != "" && "$"+source.Ref == first })
-	switch {
-	case strings.Contains(name, "://"):
-		// helm-secrets names a file of the repository as secrets://FILE or SCHEME://KEY?FILE.
-		file := name[max(strings.LastIndex(name, "://")+len("://"), strings.LastIndex(name, "?")+1):]
-		encrypted, _ := s.readArgoFiles(spec, file, nil) // any other URL has no file
-		s.omitValues(name, encrypted)
-		s.hasEncryptedValues = s.hasEncryptedValues || encrypted != nil
-		return nil, nil
-	case i >= 0:
-		name = rest
-		dir, err = s.argoCheckout(spec.Sources[i].RepoURL, scalarText(spec.Sources[i].TargetRevision))
-	case dir == "":
-		text, found := chart[filepath.Clean(name)]
-		if !found && chart != nil {
-			return nil, fmt.Errorf("the chart's file %s %w", name, errMissing)
-		}
-		return [][]byte{text}, nil
-	case filepath.IsAbs(name) && isWithin(s.root, dir):
-		dir = s.root
-	}
-	if err != nil {
-		return nil, err
-	}
-	paths := []string{filepath.Join(dir, s.expandBuildEnvironment(spec, name))}
-	if strings.Contains(name, "**") {
-		return nil, unlocated("list the files without **", "the pattern %s is not expanded", name)
-	}
-	if matches, _ := filepath.Glob(paths[0]); len(matches) > 0 && s.contains(paths[0]) { // an invalid pattern is a plain name
-		paths = matches
-	}
-	for _, path := range paths {
-		text, err := s.readFile(path)
-		if err != nil {
-			return nil, err
-		}
-		texts = append(texts, text)
-	}
-	return texts, nil
-}
-
-// expandBuildEnvironment replaces the variables that Argo CD sets for a build.
-func (s *step) expandBuildEnvironment(spec applicationSpec, text string) string {
-	return os.Expand(text, func(name string) string {
-		switch {
-		case name == "$":
-			return "$"
-		case name == "ARGOCD_APP_NAME":
-			return s.owner.ref.Name
-		case name == "ARGOCD_APP_NAMESPACE":
-			return spec.Destination.Namespace
-		case strings.HasPrefix(name, "ARGOCD_"), strings.HasPrefix(name, "KUBE_"):
-			return cmp.Or(s.Input.Vars[name], s.standIn(name))
-		}
-		return ""
-	})
 }

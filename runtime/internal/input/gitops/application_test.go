@@ -1,6 +1,7 @@
 package gitops
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
@@ -19,6 +20,7 @@ func TestApplicationIsRenderedAsInTheCluster(t *testing.T) {
 	t.Parallel()
 	apps := tree{"apps/a.yaml": route("a", "a.test"), "apps/sub/b.yaml": route("b", "b.test"), "apps/sub/c.yaml": route("c", "c.test"),
 		"apps/skipped.yaml": "# +argocd:skip-file-rendering\n" + route("skipped", "a.test"), "apps/package.json": `{"name": "a"}`}
+	kustomized := apps.with(tree{"cluster/a.yaml": argoApplication("shop", ownSource("apps", "")), "apps/kustomization.yaml": "resources: [sub/b.yaml]"})
 	twoClusters := apps.with(tree{"cluster/root.yaml": argoApplication("root", ownSource("list", "")), "list/own.yaml": route("own", "own.test"),
 		"list/a.yaml": argoApplication("here", ownSource("apps", "")) + argoApplication("there", ownSource("apps/sub", "")+", destination: {name: edge, namespace: edge}")})
 	runCases(t, map[string]followCase{
@@ -33,6 +35,19 @@ func TestApplicationIsRenderedAsInTheCluster(t *testing.T) {
 			files: apps.with(tree{"cluster/a.yaml": argoApplication("shop", ownSource("apps", ", kustomize: {namePrefix: x-, commonLabels: {team: shop}"+replaceHost+"}")),
 				"apps/kustomization.yaml": "resources: [a.yaml]", "apps/.argocd-source.yaml": "kustomize: {nameSuffix: -y}"}),
 			routes: []string{"shop/x-a-y patched.test"}, documents: []string{`"labels":{"team":"shop"}`}},
+		"an override that selects a plain directory": {
+			files: kustomized.with(tree{"apps/.argocd-source.yaml": "directory: {include: a.yaml}"}), routes: []string{"shop/a a.test"}},
+		"an override with empty options": {
+			files: kustomized.with(tree{"apps/.argocd-source-shop.yaml": "directory: {}"}), routes: []string{"shop/a a.test"}},
+		"an override that removes the options": {
+			files: kustomized.with(tree{"apps/.argocd-source.yaml": "directory: null",
+				"cluster/a.yaml": argoApplication("shop", ownSource("apps", ", directory: {recurse: true}"))}),
+			routes: []string{"shop/b b.test"}},
+		"an override that adds a second tool": {
+			files: kustomized.with(tree{"apps/.argocd-source.yaml": "{directory: {}, helm: {}}"}), problems: []string{"both directory and helm", hasError}},
+		"disableExtensionFilter": {
+			files:  apps.with(tree{"cluster/a.yaml": argoApplication("shop", ownSource("apps", ", directory: {disableExtensionFilter: true}"))}),
+			routes: []string{"shop/a a.test"}, problems: []string{"gap Application/argocd/shop: with directory.disableExtensionFilter"}},
 		"the last source wins": {
 			files: apps.with(tree{"more/a.yaml": route("a", "last.test"),
 				"cluster/a.yaml": argoApplication("shop", "sources: [{repoURL: '"+ownURL+"', path: apps}, {repoURL: '"+ownURL+"', path: more}]")}),
@@ -63,6 +78,33 @@ func TestApplicationIsRenderedAsInTheCluster(t *testing.T) {
 		"--destination": {files: twoClusters, options: Options{Destination: "edge"}, routes: []string{"edge/b b.test", "edge/c c.test"},
 			problems: []string{"info Application/argocd/root: it deploys to another cluster, in-cluster", "info Application/argocd/here"}},
 	})
+}
+
+func TestOnlyHooksThatArgoCDKeepsAreRead(t *testing.T) {
+	t.Parallel()
+	cases := map[string]followCase{}
+	for annotations, stays := range map[string]bool{
+		argoHook + ": ''":                                            false,
+		argoHook + ": Pre-Sync":                                      false,
+		argoHook + ": PreSync PostSync":                              false,
+		argoHook + ": 'SyncFail, PostSync'":                          true,
+		helmHook + ": ''":                                            false,
+		helmHook + ": re-install":                                    false,
+		helmHook + ": crd-install":                                   true,
+		argoHook + ": Pre-Sync, " + helmHook + ": pre-install":       true,
+		argoHook + ": Skip, " + helmHook + ": pre-install":           false,
+		argoHook + ": Sync, " + argoDeletePolicy + ": HookSucceeded": false,
+		argoHook + ": Sync, " + argoDeletePolicy + ": succeeded":     true,
+		argoDeletePolicy + ": HookSucceeded":                         true,
+	} {
+		c := followCase{files: tree{"cluster/a.yaml": argoApplication("shop", ownSource("apps", "")),
+			"apps/a.yaml": strings.Replace(route("a", "a.test"), "{name", "{annotations: {"+annotations+"}, name", 1)}}
+		if stays {
+			c.routes = []string{"shop/a a.test"}
+		}
+		cases[annotations] = c
+	}
+	runCases(t, cases)
 }
 
 func TestApplicationSetGeneratesApplications(t *testing.T) {

@@ -159,19 +159,37 @@ func (s *step) runTemplate(r *release, chart helm.Chart) ([]manifest.Document, e
 		return nil, err
 	}
 	r.output = output
-	docs := manifest.Documents("", output)
-	for i, doc := range docs {
+	var docs []manifest.Document
+	for _, doc := range manifest.Documents("", output) {
+		read := []manifest.Document{doc}
 		if doc.Err != nil {
-			if docs[i], err = lenient(doc); err != nil {
+			if read, err = readAgain(doc); err != nil {
 				return nil, err
 			}
 		}
+		docs = append(docs, read...)
 	}
 	docs = slices.DeleteFunc(docs, s.isTransient)
 	for _, patches := range r.patches {
 		if docs, err = patched(joined(docs), patches); err != nil {
 			return nil, fmt.Errorf("a post-renderer fails: %w", err)
 		}
+	}
+	return docs, nil
+}
+
+// readAgain returns the objects of a document that only lenient can parse. It can be a List.
+func readAgain(doc manifest.Document) ([]manifest.Document, error) {
+	parsed, err := lenient(doc)
+	if err != nil {
+		return nil, err
+	}
+	docs := manifest.Documents("", parsed.JSON)
+	for i := range docs {
+		if docs[i].Err != nil {
+			return nil, errors.New("in the output of helm, " + docs[i].Err.Message)
+		}
+		docs[i] = placed(docs[i], doc.Position)
 	}
 	return docs, nil
 }
@@ -183,22 +201,6 @@ func lenient(doc manifest.Document) (manifest.Document, error) {
 		return doc, errors.New("the output of helm is not valid YAML")
 	}
 	return manifest.Document{JSON: document.Encode(fields), Position: doc.Position}, nil
-}
-
-// isTransient reports whether an object is a hook that does not exist while its release or Application runs.
-func (s *step) isTransient(doc manifest.Document) bool {
-	annotations := document.HeaderOf(doc).Metadata.Annotations
-	hooks, policies := scalarText(annotations["helm.sh/hook"]), scalarText(annotations["helm.sh/hook-delete-policy"])
-	if s.owner.ref.GroupKind() != find.KindHelmRelease {
-		hooks = cmp.Or(scalarText(annotations["argocd.argoproj.io/hook"]), hooks)
-		policies += scalarText(annotations["argocd.argoproj.io/hook-delete-policy"])
-	}
-	isApplied := slices.ContainsFunc(strings.Fields(strings.ReplaceAll(hooks, ",", " ")), func(hook string) bool {
-		return strings.HasSuffix(hook, "-install") || strings.HasSuffix(hook, "-upgrade") || strings.HasSuffix(hook, "Sync")
-	})
-	isDeleted := strings.Contains(strings.ToLower(policies), "succeeded")
-	stays := isApplied && !isDeleted
-	return hooks != "" && !stays
 }
 
 // chartGap returns a gap with the step that fixes the cause.

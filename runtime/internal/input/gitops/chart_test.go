@@ -70,6 +70,22 @@ func TestChartInADirectoryIsRendered(t *testing.T) {
 			files: tree{"cluster/a.yaml": argoApplication("shop", ownSource("charts/web", ", helm: {valueFiles: [other.yaml, none.yaml], ignoreMissingValueFiles: true, "+
 				"values: '{a: ignored}', valuesObject: {b: b2, c: c2}, parameters: [{name: c, value: $ARGOCD_APP_NAME}]}"))},
 			routes: []string{"shop/shop a1.b2.shop.e1"}},
+		"a pattern skips the files that valueFiles names": {
+			files: tree{"charts/web/other-prod.yaml": "{a: a2, b: b2}", "charts/web/other-last.yaml": "b: b3",
+				"cluster/a.yaml": argoApplication("shop", ownSource("charts/web", ", helm: {valueFiles: [other.yaml, 'other*.yaml', other-last.yaml, other.yaml]}"))},
+			routes: []string{"shop/shop a2.b3.c1.e1"}},
+		"a pattern with alternatives": {
+			files: tree{"cluster/a.yaml": argoApplication("shop",
+				ownSource("charts/web", ", helm: {valueFiles: ['{other,x}*.yaml'], ignoreMissingValueFiles: true}"))},
+			problems: []string{"is not expanded"}},
+		"a null of an ApplicationSet": {
+			files: tree{"cluster/a.yaml": strings.Replace(applicationSet("generators: [{list: {elements: [{app: shop}]}}]", "{{app}}", "charts/web"),
+				"path: 'charts/web'", "path: charts/web, helm: {valuesObject: {a: null, b: b2, d: {e: null}}}", 1)},
+			routes: []string{"shop/shop a0.b2.c0.e0"}},
+		"items in a template": {
+			files: tree{"cluster/a.yaml": helmReleaseOf("web", localChart),
+				"charts/web/templates/route.yaml": manifestOf("v1", "ConfigMap", "name: a", "items: []")},
+			problems: []string{"top-level field items"}},
 		"values from another source": {
 			files: tree{"values/shop.yaml": "a: a2", "cluster/a.yaml": argoApplication("shop", "sources: [{repoURL: '"+ownURL+"', ref: values}, "+
 				"{repoURL: registry.example.com/charts, chart: web, targetRevision: 1.2.3, helm: {releaseName: web, valueFiles: [other.yaml, $values/values/shop.yaml]}}]")},

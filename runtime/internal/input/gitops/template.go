@@ -12,6 +12,7 @@ import (
 	"text/template"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/input/helm"
+	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
 )
 
 // maxExpanded limits each text that the template of an ApplicationSet produces.
@@ -28,7 +29,20 @@ func (spec applicationSetSpec) application(template, parameters map[string]any) 
 		return nil, err
 	}
 	patch, err := parseValues("templatePatch", []byte(text))
-	return helm.Merge(expanded.(map[string]any), patch), err
+	application := helm.Merge(expanded.(map[string]any), patch)
+	if len(parameters) > 0 { // Without parameters, Argo CD copies the template.
+		dropNulls(application)
+	}
+	return application, err
+}
+
+// dropNulls removes the null fields, as Argo CD does when it fills in a template. A null in valuesObject thus keeps the chart's value.
+func dropNulls(application map[string]any) {
+	plain.Walk([]any{application}, "", func(_, _ string, value any) bool {
+		fields, _ := value.(plain.Object)
+		maps.DeleteFunc(fields, func(_ string, field any) bool { return field == nil })
+		return true
+	})
 }
 
 // expand fills in the strings and keys of a value.
