@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
 	"github.com/chancery-gateway/chancery/runtime/trace"
@@ -16,9 +17,12 @@ import (
 
 // Effects summarize the consequences of changing one object, for the author of the change.
 type Effects struct {
-	// Added, Changed and Removed count routes. Each match counts once per virtual host.
+	// Added, Changed and Removed count Envoy's routes. Each match counts once per virtual host.
 	Added, Changed, Removed int
-	Drains                  []Drain
+	// WrittenAdded, WrittenChanged and WrittenRemoved count Mappings, paths of Ingresses, and rules of HTTPRoutes and GRPCRoutes.
+	WrittenAdded, WrittenChanged, WrittenRemoved int
+
+	Drains []Drain
 	// Sentences describe the drains and the conflicts with other objects over hosts and requests, most severe first.
 	Sentences []string
 }
@@ -27,6 +31,7 @@ type Effects struct {
 // both programs share are skipped by comparing pointers.
 func Of(a, b *ir.Program, about snapshot.Ref) *Effects {
 	e := &effectCollector{about: about, groups: map[string]*group{}, compared: map[[2]*ir.VirtualHost]bool{}}
+	e.edited = map[access.RouteID]bool{}
 	e.out.Drains = exported(plan.Drains(a, b))
 	e.compareChains(a, b)
 	for _, rc := range b.RouteConfigs {
@@ -37,6 +42,7 @@ func Of(a, b *ir.Program, about snapshot.Ref) *Effects {
 			e.compareRouteConfigs(rc, nil)
 		}
 	}
+	e.countWritten()
 	for _, d := range e.out.Drains {
 		if d.Chain == "" {
 			e.record(drainsAll, d.Listener, d.Reason)
@@ -109,6 +115,8 @@ type effectCollector struct {
 	groups map[string]*group
 	// compared holds the pairs of virtual hosts that were already compared, because several domains can share one.
 	compared map[[2]*ir.VirtualHost]bool
+	// edited holds the routes of which a copy differs.
+	edited map[access.RouteID]bool
 }
 
 func (e *effectCollector) record(kind effectKind, subject string, others ...string) {
@@ -241,6 +249,8 @@ func (e *effectCollector) compareVirtualHosts(domain string, a, b *ir.VirtualHos
 		maps.DeleteFunc(removed, func(_ string, routes []*ir.Route) bool { return forOtherHost(routes[0], b, domain) })
 		maps.DeleteFunc(added, func(_ string, routes []*ir.Route) bool { return forOtherHost(routes[0], a, domain) })
 	}
+	e.noteEdited(removed, added)
+	e.noteEdited(added, removed)
 	for _, key := range slices.Sorted(maps.Keys(removed)) {
 		before, after := removed[key], added[key]
 		if len(after) == 0 {
@@ -277,6 +287,41 @@ func (e *effectCollector) compareVirtualHosts(domain string, a, b *ir.VirtualHos
 			e.checkPrecedence(domain, rivals[host], slices.Index(rivals[host].Routes, r))
 		}
 	}
+}
+
+// noteEdited records the routes of one side that the other side lacks. Both are results of changesByMatch.
+func (e *effectCollector) noteEdited(side, other map[string][]*ir.Route) {
+	for key, routes := range side {
+		for _, r := range routes {
+			id, isWritten := access.IDOf(r)
+			if isWritten && !slices.ContainsFunc(other[key], func(o *ir.Route) bool { return e.routes.Equal(r, o) }) {
+				e.edited[id] = true
+			}
+		}
+	}
+}
+
+// countWritten counts each edited route once. It is changed if the compared virtual hosts have it on both sides.
+func (e *effectCollector) countWritten() {
+	var exists [2]map[access.RouteID]bool
+	for side := range exists {
+		exists[side] = map[access.RouteID]bool{}
+		isSearched := map[*ir.VirtualHost]bool{} // A wildcard's virtual host can be in many pairs.
+		for pair := range e.compared {
+			if isSearched[pair[side]] {
+				continue
+			}
+			isSearched[pair[side]] = true
+			for _, r := range routesOf(pair[side]) {
+				if id, isWritten := access.IDOf(r); isWritten && e.edited[id] {
+					exists[side][id] = true
+				}
+			}
+		}
+	}
+	e.out.WrittenAdded = len(e.edited) - len(exists[0])
+	e.out.WrittenRemoved = len(e.edited) - len(exists[1])
+	e.out.WrittenChanged = len(e.edited) - e.out.WrittenAdded - e.out.WrittenRemoved
 }
 
 // addsObject reports whether a further object gets a route for a match, next to unchanged ones. Those are in both lists or in

@@ -88,6 +88,23 @@ func TestNewHostEndsOnlyRoutesThatItCovers(t *testing.T) {
 	}
 }
 
+func TestWrittenRoutesCountOnce(t *testing.T) {
+	variant := func(path, name string) *ir.Route {
+		r := prefix(path, "a", theirs)
+		r.Name = name
+		return r
+	}
+	probe := variant("/ready", "probe")
+	probe.Own = true
+	hosts := map[string][]ir.Origin{"a.test": {ours}, "b.test": {ours}}
+	before := programWithHosts(hosts, variant("/a/", "a"), variant("/a", "a+1"), variant("/b/", "b"), variant("/c/", "c"), probe)
+	after := programWithHosts(hosts, variant("/b/", "b"), variant("/b", "b+1"), variant("/c/", "c"), variant("/d/", "d"))
+	e := Of(before, after, ours)
+	if got := fmt.Sprint(e.WrittenAdded, e.WrittenChanged, e.WrittenRemoved); got != "1 1 1" {
+		t.Errorf("got %s added, changed and removed routes, want one of each", got)
+	}
+}
+
 func TestEffectsOnManyObjectsAreSummarized(t *testing.T) {
 	var routes []*ir.Route
 	for i := range 5000 {

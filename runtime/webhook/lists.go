@@ -85,4 +85,4 @@ func routesOfAffectedPolicies(p *ir.Program, others []snapshot.Diagnostic) (rout
 	return slices.Compact(routes)
 }
 
-func abridge(names []string) string { return reportformat.Abbreviate(names, ", ", maxRemovedLines) }
+func abridge(names []string) string { return reportformat.Abbreviate(names, ", ", maxRemovedObjects) }

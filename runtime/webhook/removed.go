@@ -1,25 +1,27 @@
 package webhook
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 
 	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/runtime/compare"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// A review examines at most maxRemovedRoutes, and describes at most maxRemovedLines responses.
+// A review examines at most maxRemovedRoutes, and names at most maxRemovedObjects.
 const (
-	maxRemovedRoutes = 100
-	maxRemovedLines  = 10
+	maxRemovedRoutes  = 100
+	maxRemovedObjects = 10
 )
 
 // describeRemoved returns the lines of Outcome.Removed. The edit of an exception has no other effect, so these lines replace
-// the denials and sentences of its outcome.
+// a denial and the sentences of its outcome.
 func describeRemoved(before, after *translators.Result, e Edit, out *Outcome, adopted adoptedViolators,
 	stop access.Stopper) (lines []string) {
 	removals, more := access.Removed(before, after, maxRemovedRoutes, stop)
@@ -27,25 +29,60 @@ func describeRemoved(before, after *translators.Result, e Edit, out *Outcome, ad
 	for ref := range adopted {
 		isAdopted[ref.String()] = true
 	}
-	removals = slices.DeleteFunc(removals, func(r access.Removal) bool { return isAdopted[r.Object] })
-	for _, r := range removals[:min(len(removals), maxRemovedLines)] {
-		verb := "removes a route of "
-		if !e.Deletion && hasRouteWithoutBackend(after, r) { // as after a typo in a backend's port
-			verb = "breaks the backend reference of "
+	var removed, broken []access.Removal
+	for _, r := range removals {
+		switch {
+		case isAdopted[r.Object]:
+		case !e.Deletion && hasRouteWithoutBackend(after, r): // as after a typo in a backend's port
+			broken = append(broken, r)
+		default:
+			removed = append(removed, r)
 		}
-		r.Object = writtenName(before, r.Object)
-		line := verb + r.String()
-		i := slices.IndexFunc(out.Others, func(d snapshot.Diagnostic) bool { return isDenial(&d) && d.Object.String() == r.Object })
-		if e.Object.GroupKind() == policy.KindException && i >= 0 {
-			line += ", because of " + Sentence(&out.Others[i])
-			out.Others, out.Effects.Sentences = slices.Delete(out.Others, i, i+1), nil
-		}
-		lines = append(lines, line)
 	}
-	if more || len(removals) > maxRemovedLines {
-		lines = append(lines, "may remove more routes than are listed here; see `chancery diff` and `chancery policy diff`")
+	if removed != nil {
+		line := "removes " + summarizeRemovals(before, removed, "a route of ")
+		lines = append(lines, line+takeDenial(e, out, writtenName(before, removed[0].Object)))
+	}
+	if broken != nil {
+		line := "breaks the backend reference of " + summarizeRemovals(before, broken, "")
+		lines = append(lines, line+takeDenial(e, out, writtenName(before, broken[0].Object)))
+	}
+	if more {
+		lines = append(lines, "may remove more routes than are counted here; see `chancery diff` and `chancery policy diff`")
 	}
 	return lines
+}
+
+// summarizeRemovals counts the routes, and describes the first removal. A single route follows the prefix instead.
+func summarizeRemovals(before *translators.Result, removals []access.Removal, prefix string) string {
+	routes := map[access.RouteID]bool{}
+	var objects []string
+	for _, r := range removals {
+		for _, id := range r.Routes {
+			routes[id] = true
+		}
+		if name := writtenName(before, r.Object); !slices.Contains(objects, name) {
+			objects = append(objects, name)
+		}
+	}
+	example := removals[0]
+	example.Object = objects[0]
+	if len(routes) == 1 {
+		return prefix + example.String()
+	}
+	return fmt.Sprintf("%d routes of %s; for example, %s", len(routes), reportformat.Abbreviate(objects, ", ", maxRemovedObjects), example)
+}
+
+// takeDenial removes the denial of an object from the outcome of an exception's edit, and returns it as the end of a line.
+func takeDenial(e Edit, out *Outcome, object string) string {
+	i := slices.IndexFunc(out.Others, func(d snapshot.Diagnostic) bool { return isDenial(&d) && d.Object.String() == object })
+	if e.Object.GroupKind() != policy.KindException || i < 0 {
+		return ""
+	}
+	cause := ", because of " + Sentence(&out.Others[i])
+	out.Others = slices.Delete(out.Others, i, i+1)
+	out.Effects.Sentences = nil
+	return cause
 }
 
 // hasRouteWithoutBackend reports whether the object of a removal still has a route, which gives that status for lack of a backend.

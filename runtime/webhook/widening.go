@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	policy "github.com/chancery-gateway/chancery/policies/api"
+	"github.com/chancery-gateway/chancery/runtime/compare"
 	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -20,7 +21,7 @@ import (
 )
 
 // describeLostControl covers the effects of Chancery's own kinds that are not about requests to backends.
-func describeLostControl(before, after *translators.Result, about snapshot.Ref, deletion bool, addedRoutes int) (lines []string) {
+func describeLostControl(before, after *translators.Result, about snapshot.Ref, deletion bool, effects *compare.Effects) (lines []string) {
 	grants := before.Intermediate.Grants
 	switch {
 	case about.GroupKind() == v1alpha1.KindRoutePolicy:
@@ -37,8 +38,8 @@ func describeLostControl(before, after *translators.Result, about snapshot.Ref, 
 	case about.Kind == "Translator": // A review runs the Wasm modules that the gateway has loaded.
 		lines = append(lines, "may widen: the guards that the translator generates or adds are removed with it")
 	}
-	if about.Group == policy.Group && about.GroupKind() != v1alpha1.KindRoutePolicy && addedRoutes > 0 && servesMore(before, after) {
-		lines = append(lines, "widens: "+report.Count(addedRoutes, "rejected route")+" would be served")
+	if about.Group == policy.Group && about.GroupKind() != v1alpha1.KindRoutePolicy && effects.Added > 0 && servesMore(before, after) {
+		lines = append(lines, "widens: "+report.Count(max(effects.WrittenAdded, 1), "rejected route")+" would be served")
 	}
 	return lines
 }

@@ -40,6 +40,21 @@ func TestWarningsNameFallbacksOfRemovedRoutes(t *testing.T) {
 	}
 }
 
+func TestOneWarningCountsTheRemovedRoutesOfTheAuthors(t *testing.T) {
+	t.Parallel()
+	for _, api := range routeAPIs {
+		var objects []string
+		for _, name := range []string{"admin-a", "admin-b", "admin-c"} {
+			objects = append(objects, api.route("name: "+name+", namespace: shop", "/"+strings.ReplaceAll(name, "-", "")+"/"))
+		}
+		_, text := newCluster(t, objects...).review(denyAdmin, "")
+		want := fmt.Sprintf("removes 3 routes of %[1]s/shop/admin-a, %[1]s/shop/admin-b, %[1]s/shop/admin-c; for example, ", api.kind)
+		if !strings.Contains(text, want) || strings.Count(text, "removes ") != 1 {
+			t.Errorf("%s: got %q", api.kind, text)
+		}
+	}
+}
+
 func TestWrongBackendPortIsNotARemovedRoute(t *testing.T) {
 	t.Parallel()
 	for _, api := range routeAPIs {
@@ -102,8 +117,8 @@ func TestWarningsAreBoundedWithManyHosts(t *testing.T) {
 		objects = append(objects, strings.Replace(httpRoutes.route(fmt.Sprintf("name: admin-%d, namespace: shop", i), "/admin/"), "shop.test", fmt.Sprintf("h%d.test", i), 1))
 	}
 	_, text := newCluster(t, objects...).review(denyAdmin, "")
-	if n := strings.Count(text, "removes a route"); n != 10 || len(text) > 4096 || !strings.Contains(text, "may remove more routes") || !strings.Contains(text, " more warnings") {
-		t.Errorf("got %d removed routes in %d bytes: %s", n, len(text), text)
+	if n := strings.Count(text, "removes 100 routes of "); n != 1 || len(text) > 4096 || !strings.Contains(text, "may remove more routes") || !strings.Contains(text, " more warnings") {
+		t.Errorf("got %d warnings about removed routes in %d bytes: %s", n, len(text), text)
 	}
 }
 

@@ -29,6 +29,8 @@ type Removal struct {
 	Status uint32 `json:"status,omitempty"`
 	// Message describes the answer, as in "would get status 404".
 	Message string `json:"message"`
+	// Routes are those that have this match and answer, as on several hosts of one Ingress. They can repeat.
+	Routes []RouteID `json:"-"`
 }
 
 // String describes the removal in one line.
@@ -46,12 +48,14 @@ func Removed(old, now *translators.Result, limit int, stop Stopper) (removals []
 	before := old.Effective()
 	c := Comparer{IgnoreServerName: true, Stop: stop, removal: &removalSearch{limit: limit, examined: map[routeKey]bool{}}}
 	c.solver.maxWork = limit * workPerRoute
-	seen := map[[3]string]bool{}
+	positions := map[[3]string]int{}
 	// With the programs swapped, a removed route is one that the baseline lacks.
 	for _, w := range c.Compare(now.Effective(), before) {
 		r := Removal{Object: owner(w.Origins).String(), Request: withoutValues(w.Request), Protocol: protocol(before, &w)}
 		original := "" // Two routes can differ only in a hidden value.
+		route := RouteID{Object: owner(w.Origins)}
 		if w.Route != nil {
+			route, _ = IDOf(w.Route)
 			m := w.Route.Match
 			m.Fraction = nil
 			m.Headers = slices.DeleteFunc(slices.Clone(m.Headers), func(h ir.ValueMatch) bool {
@@ -61,10 +65,13 @@ func Removed(old, now *translators.Result, limit int, stop Stopper) (removals []
 			r.Match = matchtext.Describe(new(matchtext.HideValues(m)))
 		}
 		r.describeAnswer(&w)
-		if id := [3]string{r.Object, original, r.Message}; !seen[id] {
-			seen[id] = true
+		key := [3]string{r.Object, original, r.Message}
+		if _, isListed := positions[key]; !isListed {
+			positions[key] = len(removals)
 			removals = append(removals, r)
 		}
+		listed := &removals[positions[key]]
+		listed.Routes = append(listed.Routes, route)
 	}
 	slices.SortStableFunc(removals, func(a, b Removal) int {
 		return cmp.Or(min(len(b.Backends), 1)-min(len(a.Backends), 1), strings.Compare(a.Object, b.Object), strings.Compare(a.Match, b.Match))
