@@ -1,6 +1,7 @@
 package checkcmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/session"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/running"
+	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/assume"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/redact"
@@ -44,7 +46,11 @@ func diffRunning(ctx context.Context, sess *session.Session, file string, paths 
 	// The running side got no assumed Services or listeners, so an assumption would be a false difference.
 	sess.Input.Assume = false
 	sess.Input.SeparateAdopted = false
-	result, _, err := sess.EvaluatePaths(ctx, paths, false)
+	in, _, err := sess.LoadPaths(ctx, paths)
+	if err != nil {
+		return err
+	}
+	result, _, err := sess.Evaluate(ctx, sess.Config(), in.Snapshot, false)
 	if err != nil {
 		return err
 	}
@@ -55,6 +61,7 @@ func diffRunning(ctx context.Context, sess *session.Session, file string, paths 
 	if err != nil {
 		return cli.Failure("%w", err)
 	}
+	r.Unread = unreadInput(in)
 	if err := writeRunning(sess.Env, r, format); err != nil {
 		return cli.Failure("writing the response: %w", err)
 	}
@@ -67,6 +74,29 @@ func diffRunning(ctx context.Context, sess *session.Session, file string, paths 
 	preview.HideURLCredentials(causes)
 	_ = report.Write(sess.Err, "text", causes, report.Options{Colour: cli.WantsColor(sess.Err)}) // standard error
 	return cli.ExitStatus(result.Diagnostics, failOnWarning)
+}
+
+// unreadInput describes each part of the input whose routes are missing from the comparison.
+func unreadInput(in *input.Revision) (lines []string) {
+	isNote := func(d snapshot.Diagnostic) bool { return d.Severity == snapshot.Info }
+	causes := slices.DeleteFunc(assume.Unchecked(in.Snapshot), isNote)
+	for _, d := range in.Findings() {
+		if d.Severity == snapshot.Error {
+			causes = append(causes, d)
+		}
+	}
+	for _, g := range in.Gaps {
+		causes = append(causes, g.Diagnostic)
+	}
+	preview.HideURLCredentials(causes)
+	isListed := map[string]bool{}
+	for _, d := range causes {
+		if name := cmp.Or(d.Position.String(), d.Object.String(), d.Code.ID); !isListed[name] {
+			lines = append(lines, name+": "+d.Message)
+			isListed[name] = true
+		}
+	}
+	return lines
 }
 
 func readRunning(env *cli.Env, file string) (*running.Config, error) {

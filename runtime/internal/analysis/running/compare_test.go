@@ -79,6 +79,24 @@ func TestLargerEditsIncludeTheirLines(t *testing.T) {
 	}
 }
 
+func TestUnreadInputIsNotEqual(t *testing.T) {
+	t.Parallel()
+	s := offlineSite(t)
+	old := compile(t, s.file(t))
+	for name, text := range map[string]string{
+		"syntax error": strings.TrimSuffix(route("shop", "new"), "}"),
+		"wrong type":   strings.Replace(route("shop", "new"), "port: 80", "port: [80]", 1),
+		"unrendered release": `{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, metadata: {name: a, namespace: shop},
+ spec: {values: {ingress: {enabled: true, hosts: [{host: a.test}]}}}}`,
+	} {
+		s["unread"] = text
+		_, out, _ := run(t, old, "diff", "--running", "-", "--format", "markdown", s.file(t))
+		if !strings.HasPrefix(out, "**Routing may change: a part of the input") || !strings.Contains(out, "! not read: ") {
+			t.Errorf("%s: got\n%s", name, out)
+		}
+	}
+}
+
 func TestTextGroupsEqualChangesAndNamesErrors(t *testing.T) {
 	t.Parallel()
 	s := offlineSite(t)

@@ -25,6 +25,8 @@ type Report struct {
 	Changes     []Change `json:"changes"`
 	Drains      []Drain  `json:"drains"`
 	NotCompared []string `json:"notCompared"`
+	// Unread describes the parts of the input that could not be read. The caller sets it.
+	Unread []string `json:"unread,omitempty"`
 }
 
 // Change is one difference, with all objects that have it.
@@ -190,8 +192,18 @@ func (c Change) sortKey() []string {
 	return []string{c.Field, c.Before, c.After}
 }
 
-// Headline is one sentence.
+// Headline has no text from the input.
 func (r *Report) Headline() string {
+	switch {
+	case len(r.Unread) == 0:
+		return r.summary()
+	case r.Routes+r.Listeners+len(r.Drains) == 0:
+		return "Routing may change: a part of the input could not be compared."
+	}
+	return r.summary() + " A part of the input could not be compared."
+}
+
+func (r *Report) summary() string {
 	var parts []string
 	if r.Routes > 0 {
 		parts = append(parts, report.Count(r.Routes, "route"))
@@ -235,6 +247,12 @@ func (r *Report) Details() string {
 			names = append(names, d.Listener)
 		}
 		reportformat.Linef(&b, "  ! connections drain on %s: %s", report.Count(len(names), "listener"), reportformat.Abbreviate(names, ", ", maxNames))
+	}
+	for _, text := range r.Unread[:min(len(r.Unread), maxNames)] {
+		reportformat.Linef(&b, "  ! not read: %s", text)
+	}
+	if more := len(r.Unread) - maxNames; more > 0 {
+		reportformat.Linef(&b, "  ! not read: %d more; --format json lists all", more)
 	}
 	last := len(r.NotCompared) - 1
 	fmt.Fprintf(&b, "Not compared: %s, and %s.\n", strings.Join(r.NotCompared[:last], ", "), r.NotCompared[last])
