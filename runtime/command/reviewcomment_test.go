@@ -204,6 +204,23 @@ func TestCommentNamesEveryAffectedHost(t *testing.T) {
 	}
 }
 
+func TestCommentOnALargeRouteKeepsItsBackendsGuardsAndCause(t *testing.T) {
+	var rules []string
+	want := []string{"cause: base/api.yaml", "no authentication or IP allowlist", "further requests: ", "debug"}
+	for i := range 16 {
+		filters := ""
+		if i == 15 {
+			filters = "filters: [{type: RequestMirror, requestMirror: {backendRef: {name: debug, port: 80}}}], "
+		}
+		const rule = "{matches: [{path: {value: /a/%[1]d}}, {path: {value: /b/%[1]d}}, {path: {value: /c/%[1]d}}], %[2]sbackendRefs: [{name: s%[1]d, port: 80}]}"
+		rules = append(rules, fmt.Sprintf(rule, i, filters))
+		want = append(want, fmt.Sprintf("default/s%d/80", i))
+	}
+	route := yamlObject("gateway.networking.k8s.io/v1", "HTTPRoute", "name: api",
+		"spec: {parentRefs: [{name: public, namespace: edge}], hostnames: [api.example.com], rules: ["+strings.Join(rules, ", ")+"]}")
+	inComment(t, reviewedShop, []reviewCase{{name: "48 paths", change: fileTexts{"base/api.yaml": route}, exit: exitErrors, want: want}})
+}
+
 func TestReviewMakesNoFalseStatement(t *testing.T) {
 	servedBy := func(controller, timeouts string) fileTexts {
 		return fileTexts{"base/gateway.yaml": otherGatewaysRepository["base/gateway.yaml"] + yamlObject(gatewayV1, "GatewayClass", "name: eg", "spec: {controllerName: "+controller+"}"),

@@ -1,6 +1,7 @@
 package review
 
 import (
+	"cmp"
 	"sort"
 	"strconv"
 	"strings"
@@ -18,6 +19,9 @@ const (
 
 // fitted returns the text of each section. The sections with the most important names must come first.
 func fitted(sections []section) (texts []string) {
+	if whole := uncut(sections); len(strings.Join(whole, "")) <= commentRoom {
+		return whole
+	}
 	rooms, wanted := make([]int, len(sections)), make([]int, len(sections))
 	left := commentRoom
 	grow := func(i, size int) {
@@ -43,6 +47,15 @@ func fitted(sections []section) (texts []string) {
 	return texts
 }
 
+// uncut returns the text of each section, without a limit for an item.
+func uncut(sections []section) (texts []string) {
+	for _, s := range sections {
+		s.itemRoom = commentRoom
+		texts = append(texts, s.textWith(len(s.shown()), commentRoom))
+	}
+	return texts
+}
+
 // textWithin returns the details of as many items as leave room for the names of the others.
 func (s section) textWithin(room int) string {
 	if all := s.textWith(len(s.shown()), commentRoom); len(all) <= room {
@@ -57,7 +70,7 @@ func (s section) textWithin(room int) string {
 
 // textWith returns the details of the first items, followed by the names that those lack, in at most nameRoom bytes.
 func (s section) textWith(count, nameRoom int) string {
-	details := paragraphs(s.items[:count])
+	details := paragraphs(s.items[:count], cmp.Or(s.itemRoom, maxItem))
 	isNamed := map[string]bool{}
 	for word := range strings.FieldsFuncSeq(details, func(r rune) bool { return strings.ContainsRune(" \n,;:()", r) }) {
 		isNamed[word] = true
@@ -94,7 +107,7 @@ func (s section) textWith(count, nameRoom int) string {
 }
 
 // paragraphs prints the shared lines of equal items once, below the heads of all.
-func paragraphs(items []item) string {
+func paragraphs(items []item, itemRoom int) string {
 	var groups [][]item
 	groupOf := map[string]int{}
 	for _, it := range items {
@@ -111,14 +124,14 @@ func paragraphs(items []item) string {
 	var b strings.Builder
 	for _, group := range groups {
 		if len(group) == 1 {
-			b.WriteString(abbreviate(block(group[0].text), maxItem))
+			b.WriteString(abbreviate(block(group[0].text), itemRoom))
 			continue
 		}
 		for _, it := range group {
-			b.WriteString(abbreviate(block(it.head), maxItem))
+			b.WriteString(abbreviate(block(it.head), itemRoom))
 		}
 		if shared := group[0].shared; shared != "" {
-			b.WriteString(abbreviate(block("for each of these "+strconv.Itoa(len(group))+":"+shared), maxItem))
+			b.WriteString(abbreviate(block("for each of these "+strconv.Itoa(len(group))+":"+shared), itemRoom))
 		}
 	}
 	return b.String()

@@ -238,11 +238,12 @@ func (r *Report) writtenRoute(c access.Change) snapshot.Ref {
 func (r *Report) wideningItem(w access.Brief, settings plan.Brief) item {
 	w.IsNewAddress = w.IsNewAddress && settings.LostGuards == ""
 	head := strings.Join(append([]string{w.Label() + ": " + w.Requests + settings.LostGuards}, r.causes(w.Change)...), "\n")
-	guards := strings.TrimSuffix("\n"+w.Guards, "\n")
+	guards, more := onOwnLine(w.Guards), onOwnLine(w.MoreRequests)
+	mark := ""
 	if settings.MayReject {
-		guards += "\n" + plan.RejectionMark + ":"
+		mark = "\n" + plan.RejectionMark + ":"
 	}
-	it := item{text: head + guards + settings.Lines, head: head, shared: guards + settings.SharedLines, names: w.Hosts}
+	it := item{text: head + guards + more + mark + settings.Lines, head: head + more, shared: guards + mark + settings.SharedLines, names: w.Hosts}
 	if settings.MayReject {
 		it.names = slices.Concat(it.names, settingsItem(settings).names)
 	}
@@ -266,8 +267,12 @@ func settingsItem(b plan.Brief) item {
 }
 
 func newPathItem(b access.Brief) item {
-	return item{text: b.Requests + "\n" + b.Guards, head: b.Requests, shared: "\n" + b.Guards, names: b.Hosts}
+	more := onOwnLine(b.MoreRequests)
+	return item{text: b.Requests + "\n" + b.Guards + more, head: b.Requests + more, shared: "\n" + b.Guards, names: b.Hosts}
 }
+
+// onOwnLine returns a text that continues an item, or "".
+func onOwnLine(text string) string { return strings.TrimSuffix("\n"+text, "\n") }
 
 func (r *Report) uncomparedEdits() (items []item) {
 	for _, d := range r.Gaps {

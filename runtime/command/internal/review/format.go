@@ -35,6 +35,8 @@ type section struct {
 	items []item
 	// limit is the number of items that are shown, or 0 for all.
 	limit int
+	// itemRoom, if set, replaces maxItem in a comment.
+	itemRoom int
 	// fails is set if the items are reasons for the verdict.
 	fails bool
 }
@@ -100,7 +102,7 @@ func block(text string) string {
 	for line := range strings.Lines(text) {
 		lines = append(lines, cli.Printable(strings.TrimSpace(line)))
 	}
-	return strings.Join(lines, "\n    ") + "\n"
+	return reportformat.Inert(strings.Join(lines, "\n    ")) + "\n"
 }
 
 func omitted(count int) string {

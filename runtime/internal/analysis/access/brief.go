@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 )
@@ -15,25 +16,31 @@ import (
 // Brief describes the changes that one edit makes to one route object. Its Change is the first of them, with the Hosts of all.
 type Brief struct {
 	Change
-	// Requests has a line for each request and its effect. Guards has a line about the guards that remain, or is "".
+	// Requests has a line for each of the first requests and its effect. Guards has a line about the guards that remain, or is "".
 	Requests, Guards string
+	// MoreRequests is a line that counts the other requests and names all their backends, or is "".
+	MoreRequests string
 }
+
+// The lists of requests and hosts leave room for the cause and the guards, which follow them. requestRoom is in bytes.
+const requestRoom, maxBriefHosts = 1_000, 20
 
 // Briefs returns one Brief for each entry of Describe.
 func Briefs(changes []Change) (briefs []Brief) {
 	for _, g := range groupByRoute(changes) {
 		b := Brief{Change: g.Change, Guards: g.guardsInWords()}
 		b.Hosts = nil
-		var lines []string
-		for _, c := range append([]Change{g.Change}, g.distinctOthers()...) {
-			lines = append(lines, strings.TrimSpace(c.address()+" "+c.briefMessage()))
+		changes := append([]Change{g.Change}, g.distinctOthers()...)
+		lines, unlisted := requestLines(changes)
+		b.MoreRequests = countRequests(unlisted)
+		for _, c := range changes {
 			for _, host := range c.Hosts {
 				b.Hosts = append(b.Hosts, writtenHost(hostname.WithoutPort(host)))
 			}
 		}
 		b.Hosts = slices.Compact(slices.Sorted(slices.Values(b.Hosts)))
 		if len(b.Hosts) > 1 {
-			lines = append(lines, "hosts: "+strings.Join(b.Hosts, ", "))
+			lines = append(lines, "hosts: "+reportformat.Abbreviate(b.Hosts, ", ", maxBriefHosts))
 		}
 		if g.CountsBecause != "" && g.CountsBecause != hostIsNew {
 			lines = append(lines, "a new path is listed here because "+g.CountsBecause)
@@ -42,6 +49,39 @@ func Briefs(changes []Change) (briefs []Brief) {
 		briefs = append(briefs, b)
 	}
 	return briefs
+}
+
+// requestLines describes the first requests, and then some that have an effect which no line shows yet.
+func requestLines(changes []Change) (lines []string, unlisted []Change) {
+	isShown := map[string]bool{}
+	size := 0
+	for _, c := range changes {
+		room := 2 * requestRoom
+		if isShown[c.Message] {
+			room = requestRoom
+		}
+		if size > room {
+			unlisted = append(unlisted, c)
+			continue
+		}
+		line := strings.TrimSpace(c.address() + " " + c.briefMessage())
+		lines = append(lines, line)
+		size += len(line)
+		isShown[c.Message] = true
+	}
+	return lines, unlisted
+}
+
+func countRequests(changes []Change) string {
+	if len(changes) == 0 {
+		return ""
+	}
+	var destinations []string
+	for _, c := range changes {
+		destinations = append(destinations, c.destination)
+	}
+	slices.Sort(destinations)
+	return fmt.Sprintf("further requests: %d, to %s", len(changes), strings.Join(slices.Compact(destinations), ", "))
 }
 
 var withoutHistory = strings.NewReplacer("no longer needs", "does not need", "no longer rejects", "does not reject", "no longer", "not")

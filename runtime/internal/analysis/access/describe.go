@@ -17,6 +17,7 @@ import (
 func (d *differ) describe(w *Widening) (c Change, widens bool) {
 	c = Change{Kind: w.Kind, Certain: !w.Uncertain, Request: &w.Request, Route: w.Origins, Protocol: protocol(d.paths.next.program, w),
 		Message: "reaches " + describeDestination(w) + " through " + names(w.Origins)}
+	c.destination = describeDestination(w)
 	widens = true
 	switch w.Kind {
 	case Weakened:

@@ -57,6 +57,8 @@ type Change struct {
 
 	// wasDenied is Widening.wasDenied.
 	wasDenied bool
+	// destination names the backends or the fixed response, as Message does.
+	destination string
 }
 
 // Diff compares two results. tenant returns the Tenant of a namespace, or ""; a namespace without one counts as its own tenant.

@@ -1,6 +1,7 @@
 package reportformat
 
 import (
+	"regexp"
 	"strings"
 	"unicode/utf8"
 )
@@ -48,15 +49,22 @@ func Wrap(text string) string {
 			if rest == "" {
 				break
 			}
-			// GitHub Actions runs an indented line that starts with "::" as a command.
-			if strings.HasPrefix(rest, "::") {
-				rest = `\` + rest
-			}
 			out.WriteString("\n")
-			line = hanging + rest
+			line = hanging + Inert(rest)
 		}
 	}
 	return out.String()
+}
+
+// commandStart matches the start of a line that GitHub Actions runs as a command, even if it is indented.
+var commandStart = regexp.MustCompile(`(^|[\r\n])(\s*)::`)
+
+// Inert escapes the lines of a text that start with "::", as a file's name can after a line break.
+func Inert(text string) string {
+	if !strings.Contains(text, "::") { // spares most texts the search
+		return text
+	}
+	return commandStart.ReplaceAllString(text, `$1$2\::`)
 }
 
 func indentOf(line string) int { return len(line) - len(strings.TrimLeft(line, " ")) }
