@@ -72,9 +72,16 @@ type Position struct {
 }
 
 // String returns "file:line", the file alone where no line is known, or "" for an object that came from no file.
+// The file's name cannot start a line with "::", which GitHub Actions would run as a command.
 func (p Position) String() string {
-	if p.Line == 0 {
-		return p.File
+	file := escapeLineBreaks.Replace(p.File)
+	if strings.HasPrefix(strings.TrimSpace(file), "::") {
+		file = "./" + file
 	}
-	return p.File + ":" + strconv.Itoa(p.Line)
+	if p.Line == 0 {
+		return file
+	}
+	return file + ":" + strconv.Itoa(p.Line)
 }
+
+var escapeLineBreaks = strings.NewReplacer("\n", `\n`, "\r", `\r`)

@@ -1,13 +1,13 @@
 package suite
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/open-policy-agent/opa/v1/ast"
 
 	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/snapshot"
 )
 
 // withPolicyRules adds the Rego modules that Policies embed or take from the library.
@@ -46,5 +46,5 @@ func positionOf(m *engine.Module, rule *ast.Rule) string {
 	if m.Object != nil {
 		file = strings.TrimSuffix(file, "#"+m.Object.Ref.String())
 	}
-	return fmt.Sprintf("%s:%d", file, m.Line+rule.Location.Row)
+	return snapshot.Position{File: file, Line: m.Line + rule.Location.Row}.String()
 }

@@ -162,7 +162,7 @@ func TestAllowNewRoutesFlag(t *testing.T) {
 	enterRepository(t, "old.yaml", working, "new.yaml", working+yamlObject(emissaryV3, "Mapping", "name: blog", "spec: {hostname: shop.example.com, prefix: /blog/, service: blog}"))
 	expectCommand(t, "", "diff --access old.yaml new.yaml", 1, "exposed: ")
 	expectCommand(t, "", "diff --access --allow-new-routes old.yaml new.yaml", 0, "new route: GET http://shop.example.com/blog/")
-	expectCommand(t, "", "diff --access --allow-new-routes --format markdown old.yaml new.yaml", 0, "| new route |", "| Mapping/default/blog is added |")
+	expectCommand(t, "", "diff --access --allow-new-routes --format markdown old.yaml new.yaml", 0, "| new route |", "| `Mapping/default/blog is added` |")
 	expectCommand(t, "", "diff --access --allow-new-routes --format json old.yaml new.yaml", 0, `"changes": []`, `"newRoutes"`)
 	expectCommand(t, "", "diff --allow-new-routes old.yaml new.yaml", 2, "requires --access")
 }

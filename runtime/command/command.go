@@ -27,6 +27,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/policycmd"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/server"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/ballast"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/settings"
 	"github.com/chancery-gateway/chancery/runtime/supervisor"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -113,7 +114,7 @@ func runNotingServer(ctx context.Context, args []string, in io.Reader, out, errs
 		s = &cli.Status{Code: cli.ExitUsage, Err: err} // cobra's own errors are about usage
 	}
 	if s.Err != nil {
-		fmt.Fprintln(env.Err, "chancery: "+snapshot.RedactURLs(s.Err.Error()))
+		fmt.Fprintln(env.Err, reportformat.Inert("chancery: "+snapshot.RedactURLs(s.Err.Error())))
 	}
 	return s.Code
 }

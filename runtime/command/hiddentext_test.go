@@ -3,6 +3,7 @@ package command
 import (
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"unicode"
@@ -105,5 +106,38 @@ func TestReportsHaveNoControlCharacterOfAnObject(t *testing.T) {
 	}
 	if text := fmt.Sprint(document); !strings.Contains(text, "/a\x1b(0\u009b\r\nforged)") {
 		t.Errorf("compile changes the path: %q", text)
+	}
+}
+
+func TestMarkdownHasTheInputOnlyAsCode(t *testing.T) {
+	const markup = "``` | @team [a](https://example.com)"
+	rule := "hostnames: [a.test], rules: [{matches: [{headers: [{name: a, value: b}]}], backendRefs: [{name: web, port: 80}]}]"
+	enterRepository(t, "old/a.yaml", openGateway, "new/"+strings.ReplaceAll(markup, "/", "")+".yaml", "kind: [\napiVersion: v1",
+		"new/a.yaml", openGateway+shopService("web")+shopRoute("web", "public", rule)+shopRoute("'x "+markup+"'", "public", rule),
+		"log", `ACCESS [2027-01-04T18:22:05.537Z] "GET / HTTP/1.1" 200 - 0 13 4 3 "192.0.2.7" "curl" "1" "a.test" "127.0.0.1:9000"`)
+	code := regexp.MustCompile("(?ms)^```.*?^```|^    [^\n]*|`[^`\n]+`")
+	for _, command := range []string{"diff old new", "diff --access old new", "replay new --log log"} {
+		_, out, _ := call(t, "", strings.Fields("--envoy none --format markdown "+command)...)
+		prose := code.ReplaceAllString(out, "")
+		if !strings.Contains(out, "@team") || strings.ContainsAny(prose, "@[`") || strings.Contains(prose, "shop") {
+			t.Errorf("%s prints\n%s", command, out)
+		}
+	}
+}
+
+func TestFileNameStartsNoWorkflowCommand(t *testing.T) {
+	const name = "a\n::error::"
+	route := func(name, service string) string {
+		return shopRoute(name, "public", "hostnames: ["+name+".test], rules: ["+ruleTo("/", service)+"]")
+	}
+	enterRepository(t, "old/a.yaml", openGateway, "new/a.yaml", openGateway+shopService("web"), "new/"+name+".yaml", route("a", "web"),
+		"new/::error::.yaml", route("b", "absent"), "new/"+name+"broken.yaml", route("c", "["),
+		"log", `ACCESS [2027-01-04T18:22:05.537Z] "GET / HTTP/1.1" 200 - 0 13 4 3 "192.0.2.7" "curl" "1" "c.test" "127.0.0.1:9000"`)
+	t.Chdir("new")
+	for _, command := range []string{"check .", "diff ../old .", "explain . --object HTTPRoute/shop/a", "replay . --log ../log"} {
+		out := outputOf(t, command)
+		if !strings.Contains(out, "::error::") || regexp.MustCompile(`(?m)^\s*::`).MatchString(out) {
+			t.Errorf("%s prints\n%s", command, out)
+		}
 	}
 }

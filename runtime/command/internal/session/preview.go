@@ -130,11 +130,13 @@ func (sess *Session) FinishWith(e Ending, err error) error {
 	out, summary := redact.Fields(sess.Out, e.Summary)
 	errs, _ := redact.Fields(sess.Err, e.Summary)
 	if line := reportformat.WithoutCommands(summary.Incomplete()); line != "" {
+		shown := line
 		if e.Format == "markdown" {
 			fmt.Fprintln(sess.Out) // ends a table
+			shown = reportformat.CodeSpan(line)
 		}
 		if isForReading && !cli.IsSameFile(sess.Out, sess.Err) {
-			fmt.Fprintln(out, line)
+			fmt.Fprintln(out, shown)
 		}
 		if !hasSummary {
 			fmt.Fprintln(errs, line)

@@ -213,17 +213,18 @@ func (r Report) Text() string {
 // maxMarkdown keeps the report below GitHub's limit of 65,536 characters for a comment.
 const maxMarkdown = 60_000
 
-var (
-	escapeText = strings.NewReplacer("|", `\|`, "<", "&lt;", "*", `\*`, "_", `\_`, "[", `\[`, "`", "\\`", "\n", " ", "\t", " ")
-	escapeCode = strings.NewReplacer("|", `\|`, "`", "%60", "\n", " ", "\t", " ")
-)
+// escapeCell keeps a text in its table cell. After a backslash, some renderers would not see the escape.
+var escapeCell = strings.NewReplacer(`\|`, `\ \|`, "|", `\|`)
+
+// asCode abbreviates a text from the input, and keeps it from becoming Markdown.
+func asCode(text string) string { return reportformat.CodeSpan(fmt.Sprintf("%.1000s", text)) }
 
 // Markdown renders the report for a pull request comment.
 func (r Report) Markdown() string {
 	var b strings.Builder
 	reportformat.Linef(&b, "**%s**", r.summary())
 	for _, gap := range r.gaps() {
-		fmt.Fprintf(&b, "\nNot compared: %.1000s\n", escapeText.Replace(gap))
+		fmt.Fprintf(&b, "\nNot compared: %s\n", asCode(gap))
 	}
 	groups := r.groups()
 	remaining := len(groups)
@@ -240,9 +241,9 @@ func (r Report) Markdown() string {
 		if c.CountsBecause != "" {
 			c.Message += "; " + countsBecause + " " + c.CountsBecause
 		}
-		fmt.Fprintf(&b, "| %s | `%s` |", c.heading, escapeCode.Replace(c.example()))
-		for _, cell := range []string{c.Message, joined(c.Edits, Edit.String), c.servedBy(), c.remainingGuards()} {
-			fmt.Fprintf(&b, " %.1000s |", escapeText.Replace(cell))
+		fmt.Fprintf(&b, "| %s |", c.heading)
+		for _, cell := range []string{c.example(), c.Message, joined(c.Edits, Edit.String), c.servedBy(), c.remainingGuards()} {
+			fmt.Fprintf(&b, " %s |", escapeCell.Replace(asCode(cell)))
 		}
 		b.WriteByte('\n')
 	}

@@ -208,7 +208,7 @@ func (p *Predictor) unseen(t *simulator.Trace) *response {
 }
 
 func describeGap(g input.Gap, host string) string {
-	name := g.Position.File
+	name := snapshot.Position{File: g.Position.File}.String()
 	if g.Object.Name != "" {
 		name = g.Object.String()
 	}

@@ -210,7 +210,7 @@ func indented(lines []string) string {
 	for i, line := range lines {
 		lines[i] = reportformat.SingleLine(line)
 	}
-	return strings.Join(lines, "\n    ") + "\n"
+	return reportformat.Inert(strings.Join(lines, "\n    ")) + "\n"
 }
 
 func omitted(causes int, subject string) string {

@@ -139,3 +139,13 @@ func Fenced(lines string) string {
 	const fence = "```"
 	return fence + "text\n" + strings.ReplaceAll(lines, fence, "'''") + fence + "\n"
 }
+
+// CodeSpan returns a line as inline code, which it cannot end, or "" for an empty line. Text from the input reaches Markdown only as
+// code, because no escape prevents GitHub's mentions and automatic links.
+func CodeSpan(line string) string {
+	line = SingleLine(line)
+	if line == "" {
+		return ""
+	}
+	return "`" + strings.ReplaceAll(line, "`", "'") + "`"
+}
