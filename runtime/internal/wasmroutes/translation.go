@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -255,6 +256,25 @@ func (t *translation) finish() {
 	f.Diagnostics = append(slices.DeleteFunc(f.Diagnostics, t.isAboutAppliedAnnotation), t.diagnostics...)
 	f.Attachments = slices.DeleteFunc(f.Attachments, t.standsForAppliedAnnotation)
 	t.pruneClusters()
+	t.dropUnusedBackendWarnings()
+}
+
+// dropUnusedBackendWarnings withdraws the prediction of status 503 for a path that the modules have turned into a redirect or a
+// fixed response. An Ingress must name a Service even then, so that Service often does not exist.
+func (t *translation) dropUnusedBackendWarnings() {
+	f := t.fragments
+	if len(t.failed)+len(f.TCPRoutes) > 0 { // With passthrough, only clear text is redirected.
+		return
+	}
+	needsBackend := map[string]bool{} // by field
+	for _, r := range f.Routes {
+		isClosed := r.Route.Direct != nil && r.Route.Direct.Status >= http.StatusInternalServerError
+		needsBackend[r.At] = needsBackend[r.At] || r.Route.Forward != nil || r.Shadow || isClosed
+	}
+	f.Diagnostics = slices.DeleteFunc(f.Diagnostics, func(d snapshot.Diagnostic) bool {
+		isNeeded, hasRoute := needsBackend[strings.TrimPrefix(d.Path, "spec.service")] // A Mapping's route has no field.
+		return problem.IsMissingService(d.Code) && hasRoute && !isNeeded
+	})
 }
 
 func (t *translation) standsForAppliedAnnotation(a ir.Attachment) bool {
