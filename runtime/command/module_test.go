@@ -29,6 +29,25 @@ func newModule(t *testing.T, name string, flags ...string) string {
 	return dir
 }
 
+func TestMakeFailsAgainAfterAFailedPack(t *testing.T) {
+	testenv.Integration(t)
+	dir := filepath.Join(t.TempDir(), "greeter")
+	if code, out := runText(t, "module", "new", dir); code != 0 {
+		t.Fatalf("module new exits with %d\n%s", code, out)
+	}
+	tools := t.TempDir()
+	if err := os.WriteFile(filepath.Join(tools, "go"), []byte("#!/bin/sh\necho built >module.wasm\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", tools+string(os.PathListSeparator)+os.Getenv("PATH"))
+	for attempt := range 2 {
+		out, err := exec.Command("make", "-C", dir, "CHANCERY=false").CombinedOutput()
+		if err == nil || !strings.Contains(string(out), "false module pack") {
+			t.Errorf("attempt %d: got %v\n%s", attempt+1, err, out)
+		}
+	}
+}
+
 // runText runs a command and returns its exit code and all that it printed.
 func runText(t *testing.T, args ...string) (int, string) {
 	t.Helper()

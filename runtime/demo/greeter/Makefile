@@ -13,3 +13,6 @@ all: ../tour/modules/greeter.wasm ../testdata/greeter-v2.wasm
 	$(WAT2WASM) $@.wat -o $@
 	go run ../../../wasm/sdk/pack -manifest $@.json $@
 	rm $@.wat $@.json
+
+# Without its manifest, the file is unusable, but would count as up to date.
+.DELETE_ON_ERROR:

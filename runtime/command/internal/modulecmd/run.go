@@ -15,11 +15,13 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/session"
 	"github.com/chancery-gateway/chancery/runtime/compare"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/references"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/wasm"
 	"github.com/chancery-gateway/chancery/wasm/abi"
@@ -136,6 +138,11 @@ MODULE can also be a file with a Translator that has source.rego. --format input
 			if err != nil {
 				return cli.Failure("writing the response: %w", err)
 			}
+			if lost := lostSelectors(extended.Snapshot, info.Manifest); format == "yaml" && lost != nil {
+				const message = "the output lists only today's targets for the spec.targetSelectors of %s, so later ones would lack the policy; " +
+					"write targetSelectors in their translations, or give the sources targetRefs first"
+				return &cli.Status{Code: cli.ExitErrors, Err: fmt.Errorf(message, strings.Join(lost, ", "))}
+			}
 			return cli.ExitStatus(appeared, false)
 		},
 	}
@@ -143,6 +150,23 @@ MODULE can also be a file with a Translator that has source.rego. --format input
 	c.Flags().StringVar(&format, "format", "text", "Output `format`: text, json, yaml, or input for a Rego translator.")
 	flags.add(c)
 	return c
+}
+
+// lostSelectors returns the policies of Envoy Gateway that a module reads, and that have targetSelectors. A RoutePolicy's selector
+// has another precedence, and cannot select a Gateway, so a translation names its targets.
+func lostSelectors(s *snapshot.Snapshot, manifest *abi.Manifest) (names []string) {
+	for _, name := range manifest.Reads {
+		kind, group, _ := strings.Cut(name, ".")
+		if group != api.KindSecurityPolicy.Group {
+			continue
+		}
+		for o := range s.List(snapshot.GroupKind{Group: group, Kind: kind}) {
+			if references.Names(o, "targetSelectors.kind") != nil {
+				names = append(names, o.Ref.String())
+			}
+		}
+	}
+	return names
 }
 
 // differenceOf compares the results without and with a module.
