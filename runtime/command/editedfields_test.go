@@ -154,6 +154,11 @@ func partialRouteEdits() map[string]textEdit {
 	)
 	mutual := strings.Replace(nginxIngress("a", "/app", "auth-tls-secret: wiki/ca", "auth-tls-verify-client: 'on'", "auth-tls-error-page: /e"),
 		"rules:", "tls: [{hosts: ['*.test'], secretName: wildcard}], rules:", 1)
+	site, listed := nginxIngress("site", "/"), nginxIngress("a", "/admin", office)
+	withPolicy := func(size string) string {
+		return nginxIngress("a", "/admin") + yamlObject("chancery.dev/v1alpha1", "RoutePolicy", "name: a, namespace: wiki",
+			"spec: {targetRefs: [{group: networking.k8s.io, kind: Ingress, name: a}], ipAllow: [192.0.2.0"+size+"]}")
+	}
 	addOffice := func(text string, exit int) textEdit {
 		return textEdit{text, "annotations: {", "annotations: {nginx.ingress.kubernetes.io/" + office + ", ", exit}
 	}
@@ -175,6 +180,9 @@ func partialRouteEdits() map[string]textEdit {
 		"optional client certificates":     {mutual, "'on'", "optional", 2},
 		"removed error page":               {mutual, "nginx.ingress.kubernetes.io/auth-tls-error-page: /e, ", "", 2},
 		"removed mutual TLS of the host":   {mutual + nginxIngress("b", "/b"), mutual, "", 1},
+		"list that moves to a policy":      {site + listed, listed, withPolicy("/24"), 0},
+		"list that moves and widens":       {site + listed, listed, withPolicy("/16"), 1},
+		"list that is only removed":        {site + listed, listed, nginxIngress("a", "/admin"), 1},
 		"first list":                       addOffice(unguarded, 0),
 		"list that skips an unknown login": addOffice(digest, 2),
 		"list that replaces the global":    addOffice(nginxIngress("a", "/")+global, 2),

@@ -14,6 +14,9 @@ import (
 // spelledSlash is the regular expression that a rejection has for each slash of the guarded path.
 var spelledSlash = strings.TrimSuffix((&ir.Match{PathKind: ir.PathPrefix, Path: "/"}).PathSpellings(), ".*")
 
+// nginxSlash is the same for a rejection of the ingress-nginx module.
+const nginxSlash = `(?:(?:/|%2[fF])+)`
+
 // rejected returns the conditions of a rejection that takes the request before the rule at a position, or nil.
 func (t *ruleTable) rejected(s *solver, r request, position int, strippedPort string) []condition {
 	before := len(t.rules[position].rejections)
