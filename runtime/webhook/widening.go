@@ -2,7 +2,6 @@ package webhook
 
 import (
 	"encoding/json"
-	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -10,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	policy "github.com/chancery-gateway/chancery/policies/api"
-	"github.com/chancery-gateway/chancery/runtime/compare"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -21,7 +20,7 @@ import (
 )
 
 // describeLostControl covers the effects of Chancery's own kinds that are not about requests to backends.
-func describeLostControl(before, after *translators.Result, about snapshot.Ref, deletion bool, effects *compare.Effects) (lines []string) {
+func describeLostControl(before, after *translators.Result, about snapshot.Ref, deletion, addsRoutes bool, stop access.Stopper) (lines []string) {
 	grants := before.Intermediate.Grants
 	switch {
 	case about.GroupKind() == v1alpha1.KindRoutePolicy:
@@ -38,8 +37,10 @@ func describeLostControl(before, after *translators.Result, about snapshot.Ref, 
 	case about.Kind == "Translator": // A review runs the Wasm modules that the gateway has loaded.
 		lines = append(lines, "may widen: the guards that the translator generates or adds are removed with it")
 	}
-	if about.Group == policy.Group && about.GroupKind() != v1alpha1.KindRoutePolicy && effects.Added > 0 && servesMore(before, after) {
-		lines = append(lines, "widens: "+report.Count(max(effects.WrittenAdded, 1), "rejected route")+" would be served")
+	if about.Group == policy.Group && about.GroupKind() != v1alpha1.KindRoutePolicy && addsRoutes {
+		if n := countNewlyServed(before.Program, after.Program, stop); n > 0 {
+			lines = append(lines, "widens: "+report.Count(n, "rejected route")+" would be served")
+		}
 	}
 	return lines
 }
@@ -51,27 +52,22 @@ func describeChangedTranslator(o *snapshot.Object) string {
 	return "may widen: a review cannot run the changed translator; compare its guards with `chancery module run --translator`"
 }
 
-// servesMore reports whether an object gains a route that does not reject. Closing requests adds routes too.
-func servesMore(before, after *translators.Result) bool {
-	type place struct {
-		object snapshot.Ref
-		host   string
-		path   string
-	}
-	served := func(p *ir.Program) sets.Set[place] {
-		places := sets.New[place]()
-		for _, config := range p.RouteConfigs {
-			for _, v := range config.VirtualHosts {
-				for _, r := range v.Routes {
-					if !r.Own && !r.Rejects() && len(r.Origins) > 0 {
-						places.Insert(place{r.Origins[0], fmt.Sprint(config.Name, v.Name, r.Match.Headers), r.Match.Path})
-					}
-				}
-			}
+// countNewlyServed counts the route objects that now serve a request which was rejected before. It compares requests, because
+// the matches of a route also change with the form of a grant, as from *.example.com to www.example.com.
+func countNewlyServed(before, after *ir.Program, stop access.Stopper) int {
+	routes := map[*ir.Route]bool{}
+	for r := range ir.AllRoutes(after.RouteConfigs) {
+		if !r.Own && !r.Rejects() && len(r.Origins) > 0 {
+			routes[r] = true
 		}
-		return places
 	}
-	return !served(before.Program).IsSuperset(served(after.Program))
+	objects := sets.New[snapshot.Ref]()
+	for _, c := range access.Counterparts(after, before, routes, stop) {
+		if c.Other == nil || c.Other.Rejects() {
+			objects.Insert(c.Route.Origins[0])
+		}
+	}
+	return objects.Len()
 }
 
 // changesSpec reports whether the object exists in both snapshots, with different specs.

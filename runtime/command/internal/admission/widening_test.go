@@ -88,6 +88,23 @@ func TestWarningsAboutDeletions(t *testing.T) {
 	}
 }
 
+func TestOnlyAWiderTenantWarnsOfRejectedRoutes(t *testing.T) {
+	tenant := func(host string) string {
+		return `{apiVersion: chancery.dev/v1alpha1, kind: Tenant, metadata: {name: shop}, spec: {owner: o, namespaces: [shop], hosts: ["` + host + `"]}}`
+	}
+	for _, api := range routeAPIs {
+		t.Run(api.kind, func(t *testing.T) {
+			route := api.route("name: site, namespace: shop", "/")
+			for from, to := range map[string]string{"*.test": "shop.test", "shop.test": "*.test"} {
+				if _, text := newCluster(t, tenant(from), route).review(tenant(to), tenant(from)); strings.Contains(text, "access") {
+					t.Errorf("from %s to %s: %s", from, to, text)
+				}
+			}
+			newCluster(t, tenant("other.test"), route).expect(tenant("shop.test"), tenant("other.test"), true, "1 rejected route would be served")
+		})
+	}
+}
+
 func TestWarningAboutAnEditedTranslator(t *testing.T) {
 	const stored = `{apiVersion: chancery.dev/v1alpha1, kind: Translator, metadata: {name: t, namespace: edge}, spec: {grant: {namespaces: [a, b]}}}`
 	c := newCluster(t, stored)

@@ -19,12 +19,12 @@ type Counterpart struct {
 }
 
 // Counterparts returns what other does with the requests of some HTTP routes of a program. Unlike Removed, it also follows the
-// routes that reject requests.
-func Counterparts(program, other *ir.Program, routes map[*ir.Route]bool) (all []Counterpart) {
+// routes that reject requests. stop is Comparer.Stop.
+func Counterparts(program, other *ir.Program, routes map[*ir.Route]bool, stop Stopper) (all []Counterpart) {
 	if len(routes) == 0 {
 		return nil
 	}
-	c := Comparer{IgnoreServerName: true, removal: &removalSearch{only: routes, examined: map[routeKey]bool{}}}
+	c := Comparer{IgnoreServerName: true, Stop: stop, removal: &removalSearch{only: routes, examined: map[routeKey]bool{}}}
 	for _, w := range c.Compare(other, program) {
 		if w.Route != nil {
 			all = append(all, Counterpart{Route: w.Route, Host: hostname.WithoutPort(w.Request.Host), Other: w.Baseline,

@@ -171,7 +171,7 @@ func counterpartsOf(from, other *side) (counterparts []counterpart) {
 	}
 	// Each placement maps to the objects that serve its requests. The zero Ref stands for none.
 	servingObjects := map[*placement]map[snapshot.Ref]bool{}
-	for _, found := range access.Counterparts(from.program, other.program, routes) {
+	for _, found := range access.Counterparts(from.program, other.program, routes, nil) {
 		p := onHost(from.byRoute[found.Route], found.Host)
 		// The responses that Chancery generates, such as the redirect to HTTPS, only accompany a route.
 		isAccompanying := found.Other != nil && !isUsers(found.Other)
