@@ -47,6 +47,38 @@ func TestReviewListsEditsOfOtherProducts(t *testing.T) {
 	})
 }
 
+func TestReviewPassesASwitchBetweenBlueAndGreen(t *testing.T) {
+	const file, mark = "base/a.yaml", "chancery.dev/blue-green: a"
+	service := func(name, annotations string) string {
+		return yamlObject("v1", "Service", "name: "+name+", namespace: wiki, annotations: {"+annotations+"}",
+			"spec: {selector: {app: "+name+"}, ports: [{port: 80}]}")
+	}
+	ingress := func(annotations ...string) string {
+		return strings.Replace(nginxIngress("a", "/", annotations...), "{name: wiki, port", "{name: blue, port", 1)
+	}
+	withoutGateway := yamlObject(gatewayV1, "HTTPRoute", "name: a, namespace: wiki", "spec: {parentRefs: [{name: absent}], hostnames: [a.test], "+
+		"rules: [{backendRefs: [{name: blue, port: 80, weight: 100}, {name: green, port: 80, weight: 0}]}]}")
+	login := func(name string) string {
+		return yamlObject("networking.gke.io/v1", "GCPBackendPolicy", "name: "+name+", namespace: wiki",
+			"spec: {default: {iap: {enabled: true}}, targetRef: {group: '', kind: Service, name: "+name+"}}")
+	}
+	blue, green := service("blue", mark), service("green", mark)
+	toGreen := func(name, text string, exit int) reviewCase {
+		return editOfFile(name, file, text, "{name: blue, port", "{name: green, port", exit)
+	}
+	runReviews(t, reviewedShop, []reviewCase{
+		toGreen("Ingress", ingress()+blue+green, exitOK),
+		toGreen("unknown guard", ingress("configuration-snippet: 'access_by_lua_file a;'")+blue+green, exitOK),
+		toGreen("assumed Service", ingress()+blue, exitErrors),
+		toGreen("annotation of one Service", ingress()+service("blue", mark+", cloud.google.com/backend-config: login")+green, exitErrors),
+		toGreen("policy of one Service", ingress()+blue+green+login("blue"), exitErrors),
+		toGreen("policies of both Services", ingress()+blue+green+login("blue")+login("green"), exitOK),
+		editOfFile("weights without a Gateway", file, withoutGateway+blue+green, "100}, {name: green, port: 80, weight: 0",
+			"0}, {name: green, port: 80, weight: 100", exitOK),
+		editOfFile("new mark", file, blue+service("green", "a: b"), "a: b", mark, exitErrors, "Service/wiki/green joins the group"),
+	})
+}
+
 func TestFlaggerCanaryIsAnUnreadRoute(t *testing.T) {
 	const file, guard = "base/a.yaml", "chancery.dev/route-policies: office"
 	canary := yamlObject("flagger.app/v1beta1", "Canary", "name: a", "spec: {targetRef: {kind: Deployment, name: a}, analysis: {stepWeight: 10}, "+

@@ -34,7 +34,8 @@ type AccessReport struct {
 func (c *Comparison) Diff(allowNewRoutes bool) access.Report {
 	// Another gateway serves a partial route, whatever the old program responds with.
 	isUnknown := func(route snapshot.Ref) bool { return c.old.untranslated[route] && !c.served[route] }
-	comparer := &access.Comparer{AllowNewRoutes: allowNewRoutes, MayBeSameBackend: c.sameBackend(), HasUnknownResponse: isUnknown}
+	comparer := &access.Comparer{AllowNewRoutes: allowNewRoutes, MayBeSameBackend: c.sameBackend(), HasUnknownResponse: isUnknown,
+		LosesServiceGuard: c.losesServiceGuard}
 	r := comparer.Diff(c.old.compared, c.now.compared, c.now.Admitter.Tenant)
 	if c.scope.EveryGateway && c.now.coverage.adoptsAllRoutes() {
 		r.Changes = slices.DeleteFunc(r.Changes, exposesProbe)

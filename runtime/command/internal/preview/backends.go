@@ -1,12 +1,15 @@
 package preview
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/references"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/assume"
+	"github.com/chancery-gateway/chancery/runtime/internal/input/classify"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/render"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -22,6 +25,48 @@ func servicesOf(o *snapshot.Object) []references.Reference {
 		return nil
 	}
 	return slices.DeleteFunc(references.Of(o), func(to references.Reference) bool { return to.To.GroupKind() != snapshot.KindService })
+}
+
+// switchesColor reports whether an edit only moves requests between the Services of one blue-green group.
+func (c *Comparison) switchesColor(e *editedObject, edit classify.Edit) bool {
+	const fields = `spec.rules.backendRefs.name spec.rules.backendRefs.weight spec.service
+		spec.rules.http.paths.backend.service.name spec.defaultBackend.service.name`
+	if !e.isModified() || !edit.Within(fields) {
+		return false
+	}
+	// A weight concerns all backends of its rule.
+	place, _, _ := strings.Cut(strings.TrimSuffix(edit.Path, ".name"), "backendRefs")
+	var ports []access.ServicePort
+	for _, to := range slices.Concat(servicesOf(e.Old), servicesOf(e.New)) {
+		if strings.HasPrefix(to.Path, place) && !strings.Contains(to.Path, ".filters[") {
+			ports = append(ports, access.ServicePort{Namespace: to.To.Namespace, Service: to.To.Name, Port: to.Port})
+		}
+	}
+	return access.AreBlueAndGreen(c.old.Snapshot, c.now.Snapshot, ports...)
+}
+
+// losesServiceGuard implements access.Comparer.LosesServiceGuard.
+func (c *Comparison) losesServiceGuard(from, to *ir.Cluster) bool {
+	return !slices.Equal(c.old.foreignSettings(from), c.now.foreignSettings(to))
+}
+
+// foreignSettings lists the settings by which another gateway may guard the Service of a cluster, as GKE does with its login IAP.
+func (s *side) foreignSettings(cluster *ir.Cluster) (settings []string) {
+	service := s.get(refTo(snapshot.KindService, cluster.Namespace, cluster.Service))
+	if service == nil {
+		return nil
+	}
+	fields := slices.DeleteFunc(classify.Edits(nil, service), func(e classify.Edit) bool { return e.KeyIn("annotations") == "" })
+	for _, policy := range s.written().policies[keyOf(service.Ref)] {
+		if isCustom(policy.GroupKind()) {
+			fields = append(fields, settingsOf(policy)...)
+		}
+	}
+	for _, field := range slices.DeleteFunc(fields, classify.Edit.IsHarmless) {
+		settings = append(settings, fmt.Sprint(field.Kind, field.Path, field.New))
+	}
+	slices.Sort(settings)
+	return settings
 }
 
 // assumedServices returns a warning for each reference to a Service that is only assumed.

@@ -297,6 +297,8 @@ func (c *Comparison) touchesPartial(e *editedObject, edit classify.Edit, route s
 		return c.parentless[route] || !c.served[route]
 	case edit.Within("metadata.labels"): // The missing objects can select by labels.
 		return isRoute && c.parentless[route]
+	case c.switchesColor(e, edit):
+		return !c.served[route]
 	case edit.IsIndependentOfParent():
 		return c.old.untranslated[route] || c.now.untranslated[route] || !c.served[route]
 	case edit.IsGuard():

@@ -3,7 +3,6 @@ package access
 import (
 	"slices"
 
-	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
 )
@@ -81,6 +80,9 @@ type Comparer struct {
 	MayBeSameBackend func(a, b *ir.Cluster) bool
 	// HasUnknownResponse, if set, reports whether another gateway may forward the requests that a baseline route of the object rejects.
 	HasUnknownResponse func(ir.Origin) bool
+	// LosesServiceGuard, if set, reports whether another gateway may guard the Service of a baseline cluster more strictly than that of
+	// a next one. A switch between them then counts, although both are in one blue-green group.
+	LosesServiceGuard func(from, to *ir.Cluster) bool
 	// Stop, if set, can end a comparison early. The result is then incomplete, so it must not decide about access.
 	Stop Stopper
 	// Tables counts the pairs of route tables that were compared and not found in the cache.
@@ -90,7 +92,6 @@ type Comparer struct {
 	cache, previous map[tableKey]*tablePair
 	removal         *removalSearch           // set by Removed
 	detailed        bool                     // set by Diff
-	baseObjects     *snapshot.Snapshot       // set by Diff
 	patches         patchPair                // set by Diff
 	rules           map[hostRules]*ruleTable // during one comparison
 	indexed         routesByHost             // the last result of indexByHost
@@ -123,7 +124,7 @@ func (c *Comparer) Compare(base, next *ir.Program) []Widening {
 			conn.sameChainGuards = conn.keepsChainGuards() && c.patches.areEqual()
 			c.patches.checkUnrouted(conn)
 			conn.removal = c.removal
-			conn.detailed, conn.baseObjects = c.detailed, c.baseObjects
+			conn.detailed = c.detailed
 			conn.policyChanges = c.PolicyChanges
 			first := len(out)
 			out = c.compareConnection(out, conn)

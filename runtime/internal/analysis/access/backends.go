@@ -21,14 +21,20 @@ func (s side) service(cluster string) string {
 	return strings.TrimPrefix(s.target(cluster), ir.ServiceSetPrefix)
 }
 
+// clusters returns those of a route, or of the TCP chain if the route is nil.
+func (s side) clusters(r *ir.Route) []ir.WeightedCluster {
+	switch {
+	case forwards(r):
+		return r.Forward.Clusters
+	case r == nil && s.chain != nil && s.chain.TCP != nil:
+		return s.chain.TCP.Clusters
+	}
+	return nil
+}
+
 // services lists the backends of a route, or of the TCP chain if the route is nil.
 func (s side) services(r *ir.Route) (out []string) {
-	var clusters []ir.WeightedCluster
-	if r != nil && r.Forward != nil {
-		clusters = r.Forward.Clusters
-	} else if r == nil && s.chain != nil && s.chain.TCP != nil {
-		clusters = s.chain.TCP.Clusters
-	}
+	clusters := s.clusters(r)
 	for _, c := range clusters {
 		out = append(out, s.service(c.Cluster))
 	}
@@ -133,6 +139,7 @@ type backendIndex struct {
 	// guarded and authenticated cache the results of guardedRoutes and requiresAuthentication.
 	guarded       map[string]forwarders
 	authenticated map[string]bool
+	byGuards      map[string][]servedRoute // see routesByGuards
 	// clusters has a cluster for each service, and withGuards caches guardedServices.
 	clusters   map[string]*ir.Cluster
 	withGuards []string
@@ -144,6 +151,7 @@ func (x *backendIndex) routesTo(service string) []servedRoute {
 	}
 	x.routes, x.guarded, x.authenticated = map[string][]servedRoute{}, map[string]forwarders{}, map[string]bool{}
 	x.clusters = map[string]*ir.Cluster{}
+	x.byGuards = map[string][]servedRoute{}
 	seen := map[*ir.RouteConfig]bool{}
 	for _, l := range x.program.Listeners {
 		for _, chain := range l.Chains {

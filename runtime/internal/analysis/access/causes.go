@@ -113,6 +113,12 @@ func (c causes) of(w *Widening) []snapshot.Ref {
 	for _, x := range w.Weakenings {
 		guards = append(guards, x.Origins...)
 	}
+	routes := slices.Concat(w.Origins, w.BaselineOrigins)
+	if forwards(w.Route) {
+		for _, m := range w.Route.Forward.Mirrors { // A shadow Mapping is an object of its own.
+			routes = append(routes, m.Origins...)
+		}
+	}
 	var policies []ir.Origin // They can change a route's rewrite or response.
 	for _, r := range []*ir.Route{w.Route, w.Baseline} {
 		if r != nil {
@@ -120,7 +126,7 @@ func (c causes) of(w *Widening) []snapshot.Ref {
 		}
 	}
 	out := []snapshot.Ref{}
-	for _, origins := range [][]ir.Origin{guards, slices.Concat(w.Origins, w.BaselineOrigins), slices.Concat(w.Hosts, w.BaselineHosts), w.Listeners, policies} {
+	for _, origins := range [][]ir.Origin{guards, routes, slices.Concat(w.Hosts, w.BaselineHosts), w.Listeners, policies} {
 		for _, origin := range origins {
 			for _, ref := range c.changed[origin] {
 				if !slices.Contains(out, ref) {

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/xdswrites"
-	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
@@ -36,8 +35,6 @@ type connection struct {
 	// betweenRoutes is set if the two routes need not get the same requests. See lacks.
 	betweenRoutes bool
 	chainOrigins  []ir.Origin // see origins
-	// baseObjects are the source objects of the baseline. Only Diff sets them.
-	baseObjects *snapshot.Snapshot
 }
 
 // connections lists the classes of connections that the next listener accepts.

@@ -22,6 +22,10 @@ func (d *differ) describe(w *Widening) (c Change, widens bool) {
 	switch w.Kind {
 	case Weakened:
 		c.weaken(w.Weakenings)
+		if w.onlyRedirects() {
+			c.Certain = false // Most redirects lead to a public address.
+			widens = !keepsAddress(w.Route.Redirect, w.Request.Host)
+		}
 	case Exposed:
 		before := rejection(w.Baseline)
 		if isUnknown := d.comparer.HasUnknownResponse; isUnknown != nil && slices.ContainsFunc(w.BaselineOrigins, isUnknown) {
@@ -29,10 +33,17 @@ func (d *differ) describe(w *Widening) (c Change, widens bool) {
 		}
 		c.Message += "; before, " + before
 		d.addGuardedPath(&c, w, w.site.conn.next.services(w.Route))
+		d.addBypass(&c, w)
 		c.wasDenied = w.wasDenied()
 		c.IsNewAddress = w.Baseline == nil && c.Certain && len(c.Guards) == 0
 	default:
 		widens = d.describeRerouted(&c, w)
+		mayBypass := d.addBypass(&c, w)
+		if mayBypass && !widens {
+			c.Kind = Weakened
+			c.Certain = false
+			widens = true
+		}
 	}
 	return c, widens
 }
@@ -46,6 +57,8 @@ func (d *differ) describeRerouted(c *Change, w *Widening) bool {
 	switch {
 	case !hasNewBackend:
 		return d.describeRewrite(c, w, kept)
+	case d.switchesColor(w):
+		return false
 	case builtIn(w.BaselineOrigins):
 		// GET /ambassador/v0/check_alive reached no user's backend before.
 		c.Kind = Exposed
@@ -218,10 +231,18 @@ func rejection(r *ir.Route) string {
 	return "it was redirected"
 }
 
+// onlyRedirects reports whether the route of a widening is a redirect that no patch can have turned into something else.
+func (w *Widening) onlyRedirects() bool {
+	return w.Route != nil && isUsersRedirect(w.Route) && !w.site.conn.next.mayServeByPatch(w.Route)
+}
+
 // describeDestination names the backends of a widening or its fixed response. It omits the body, which may be confidential.
 func describeDestination(w *Widening) string {
 	if w.Route != nil && hasFixedResponse(w.Route) {
 		return fmt.Sprintf("a fixed response (status %d)", w.Route.Direct.Status)
+	}
+	if w.onlyRedirects() {
+		return "a redirect"
 	}
 	if w.Route != nil && w.Route.Forward == nil {
 		return "a patched route"

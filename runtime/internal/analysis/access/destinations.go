@@ -78,14 +78,21 @@ func servicePort(c *ir.Cluster) string {
 	return strconv.Itoa(int(c.Port))
 }
 
-// describePods returns the selector of a Service and the target of one of its ports, as in "port 8080 of the Pods with app=web".
-func describePods(o *snapshot.Object, spec *snapshot.Service, port string) string {
-	target := port
+// targetPort returns the port of the Pods for the name or number of a Service's port.
+func targetPort(spec *snapshot.Service, port string) string {
 	for _, p := range spec.Ports {
-		if strconv.Itoa(int(p.Port)) == port && p.Protocol != "UDP" {
-			target = cmp.Or(p.TargetPort, port)
+		number := strconv.Itoa(int(p.Port))
+		isNamed := number == port || p.Name == port
+		if isNamed && p.Protocol != "UDP" {
+			return cmp.Or(p.TargetPort, number)
 		}
 	}
+	return port
+}
+
+// describePods returns the selector of a Service and the target of one of its ports, as in "port 8080 of the Pods with app=web".
+func describePods(o *snapshot.Object, spec *snapshot.Service, port string) string {
+	target := targetPort(spec, port)
 	var doc struct {
 		Spec struct{ Selector map[string]string }
 	}

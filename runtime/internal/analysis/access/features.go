@@ -285,7 +285,7 @@ func hasMoreBuckets(now, was *ir.LocalRateLimit) bool {
 	return splitsTarget || splitsByAddress || splitsByHeader
 }
 
-// newCredentials returns the names of the Secrets that have a key or a user in next that they lack in base.
+// newCredentials returns the names of the Secrets that have a key, a user or a CA in next that they lack in base.
 func newCredentials(base, next *ir.Program) (names []string) {
 	lines := func(s *ir.Secret) (all []string) {
 		for key, value := range s.Data {
@@ -297,11 +297,13 @@ func newCredentials(base, next *ir.Program) (names []string) {
 		return all
 	}
 	for _, s := range next.Secrets {
-		if s.Data == nil {
+		if s.Data == nil && s.CA == nil {
 			continue
 		}
-		old := cmp.Or(ir.Find(base.Secrets, s.Name), &ir.Secret{})
-		if !maps.EqualFunc(old.Data, s.Data, bytes.Equal) && !subset(lines(s), lines(old)) {
+		old := side{program: base}.secret(s.Name)
+		addsEntry := !maps.EqualFunc(old.Data, s.Data, bytes.Equal) && !subset(lines(s), lines(old))
+		extendsTrust := old.CA != nil && addsCA(old, s) // A guard that uses a new CA Secret has another cluster, which is compared.
+		if addsEntry || extendsTrust {
 			names = append(names, s.Name)
 		}
 	}

@@ -130,9 +130,14 @@ func (c *connection) guardWeakenings(was, now *ir.Route) []Weakening {
 	}
 	out = append(out, c.featureWeakenings(old, current, was, now)...)
 	out = appendFound(out, c.authServiceWeakening(old, current, was, now))
+	if c.detailed && !slices.ContainsFunc(out, isAuthentication) {
+		out = appendFound(out, c.serverTrustWeakening(was, now))
+	}
 	out = appendFound(out, c.patchWeakening(was, now))
 	return appendFound(out, c.rateLimitServiceWeakening(old, current, was, now))
 }
+
+func isAuthentication(w Weakening) bool { return w.Guard == Authentication }
 
 // authServiceWeakening compares the AuthService's part in the guards of two routes. The origins of the result are either the routes
 // or the AuthServices, so that the evaluator withdraws the fallback of the right object.
@@ -161,6 +166,9 @@ func (c *connection) authServiceWeakening(old, current ir.Guards, was, now *ir.R
 	case !maps.Equal(old.AuthContext, current.AuthContext):
 		// The service may admit more users to GET /admin with the context "role: user" than with "role: admin".
 		return ofRoutes("the authentication service receives a different context").replaced()
+	case c.detailed && !subset(old.Auth.AnswerHeaders, current.Auth.AnswerHeaders):
+		lost := slices.DeleteFunc(slices.Clone(old.Auth.AnswerHeaders), membership(current.Auth.AnswerHeaders))
+		return ofService("the authentication service no longer overwrites the client's request header " + strings.Join(lost, ", ")).replaced()
 	}
 	return nil
 }

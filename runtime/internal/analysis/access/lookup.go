@@ -83,9 +83,14 @@ func spellTarget(t ir.Target) string {
 	return net.JoinHostPort(t.Host, port)
 }
 
+// secret returns an empty Secret if the program lacks the name.
+func (s side) secret(name string) *ir.Secret {
+	return cmp.Or(ir.Find(s.program.Secrets, name), &ir.Secret{})
+}
+
 // trust identifies the content of a validation context.
 func (s side) trust(secret string) [3]string {
-	x := cmp.Or(ir.Find(s.program.Secrets, secret), &ir.Secret{})
+	x := s.secret(secret)
 	return [3]string{string(x.CA), string(x.CRL), x.CAFile}
 }
 

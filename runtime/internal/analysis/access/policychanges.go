@@ -1,12 +1,10 @@
 package access
 
 import (
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -46,45 +44,6 @@ func policyChanges(was, now *ir.Route) []Weakening {
 	return nil
 }
 
-// requestHeaderWeakening reports the request headers that a RoutePolicy of was removes or overwrites, and that now passes on from
-// the client to the same backend. That widens access if the backend trusts one of them.
-func (c *connection) requestHeaderWeakening(was, now *ir.Route) *Weakening {
-	if c.baseObjects == nil {
-		return nil
-	}
-	var lost []string
-	var origins []ir.Origin
-	for _, ref := range was.Policies {
-		o := c.baseObjects.Get(ref.GroupKind(), ref.Namespace, ref.Name)
-		if o == nil {
-			continue
-		}
-		spec, ok := o.Spec.(*v1alpha1.RoutePolicySpec)
-		if !ok || spec.RequestHeaders == nil {
-			continue
-		}
-		names := slices.AppendSeq(slices.Clone(spec.RequestHeaders.Remove), maps.Keys(spec.RequestHeaders.Set))
-		for _, h := range spec.RequestHeaders.FromSecret {
-			names = append(names, h.Name)
-		}
-		for _, name := range names {
-			if dropsClientValue(was, name) && !dropsClientValue(now, name) {
-				lost, origins = append(lost, strings.ToLower(name)), append(origins, ref)
-			}
-		}
-	}
-	if len(lost) == 0 {
-		return nil
-	}
-	sharesBackend := slices.ContainsFunc(c.next.services(now), func(name string) bool { return slices.Contains(c.base.services(was), name) })
-	if !sameObject(was, now) && !sharesBackend {
-		return nil
-	}
-	slices.Sort(lost)
-	return &Weakening{Guard: RequestHeaders, Replaced: true, Origins: origins,
-		Detail: "a RoutePolicy no longer removes or overwrites the client's request header " + strings.Join(slices.Compact(lost), ", ")}
-}
-
 // secretHeaderWeakening reports the headers from Secrets that only now sends. Every admitted client then acts with that credential.
 func secretHeaderWeakening(was, now *ir.Route) *Weakening {
 	var added []string
@@ -98,11 +57,4 @@ func secretHeaderWeakening(was, now *ir.Route) *Weakening {
 	}
 	return &Weakening{Guard: RequestHeaders, Replaced: true, Origins: slices.Concat(now.Policies, now.Origins),
 		Detail: "the requests of all allowed clients get the header " + strings.Join(added, ", ")}
-}
-
-// dropsClientValue reports whether a route removes or overwrites a request header.
-func dropsClientValue(r *ir.Route, name string) bool {
-	isName := func(other string) bool { return strings.EqualFold(other, name) }
-	overwrites := func(h ir.HeaderValue) bool { return isName(h.Name) && !h.Append }
-	return slices.ContainsFunc(r.RequestHeaders.Remove, isName) || slices.ContainsFunc(r.RequestHeaders.Add, overwrites)
 }

@@ -101,12 +101,15 @@ func (c *Comparer) newDiffer(old, now *translators.Result, tenant func(string) s
 }
 
 func (d *differ) report() Report {
-	d.comparer.detailed, d.comparer.baseObjects = true, d.causes.old.Admitted
+	d.comparer.detailed = true
 	d.comparer.patches = d.patches
 	widenings := d.comparer.Compare(d.paths.base.program, d.paths.next.program)
 	unlocated := d.comparer.patches.unlocatedChanges()
 	d.comparer.patches = patchPair{}
-	d.comparer.detailed, d.comparer.baseObjects = false, nil
+	d.comparer.detailed = false
+	if d.complete {
+		unlocated = append(unlocated, d.groupChanges()...)
+	}
 	var changes, allowed changeList
 	// A changeList keeps the first example of each change, so the certain ones go first.
 	for _, uncertain := range []bool{false, true} {

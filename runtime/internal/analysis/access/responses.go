@@ -3,6 +3,7 @@ package access
 import (
 	"cmp"
 	"net/http"
+	"reflect"
 	"slices"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -83,6 +84,9 @@ func isPredecessor(was, now *ir.Route) bool {
 }
 
 func sameResponse(was, now *ir.Route) bool {
+	if now.Redirect != nil {
+		return reflect.DeepEqual(was.Redirect, now.Redirect)
+	}
 	return hasFixedResponse(was) && was.Direct.Status == now.Direct.Status && was.Direct.Body == now.Direct.Body
 }
 
@@ -96,4 +100,49 @@ func routesWithResponse(t *ruleTable, route *ir.Route) (out []*ir.Route) {
 		}
 	}
 	return out
+}
+
+// isUsersRedirect reports whether a route redirects to an address that its author chose, and that can be confidential.
+func isUsersRedirect(r *ir.Route) bool {
+	hasLocation := r.Direct != nil && !r.Rejects() && !hasFixedResponse(r) // A Wasm module can write a redirect as a response.
+	return !r.Own && (r.Redirect != nil || hasLocation)
+}
+
+// keepsAddress reports whether a redirect, which may be nil, changes only the scheme or port of a request for the host.
+func keepsAddress(to *ir.Redirect, host string) bool {
+	if to == nil {
+		return false
+	}
+	keepsHost := to.Host == "" || hostKey(to.Host) == hostKey(host)
+	return keepsHost && to.Path == "" && to.PrefixRewrite == nil && to.RegexRewrite == nil
+}
+
+// comparesRedirect is false for the evaluator, which closes only the requests that certainly lose a guard.
+func (c *connection) comparesRedirect(r *ir.Route) bool { return c.detailed && isUsersRedirect(r) }
+
+// compareRedirect is compareResponse for a redirect. A new redirect opens nothing, even if it replaces a guarded backend.
+func (c *connection) compareRedirect(base *ruleTable, was *rule, now *ir.Route) (Widening, bool) {
+	isUnrelated := func(r *ir.Route) bool {
+		isSameRedirect := sameObject(r, now) || sameResponse(r, now)
+		return !isUsersRedirect(r) || !isSameRedirect
+	}
+	predecessors := slices.DeleteFunc(slices.Clone(was.routes), isUnrelated)
+	if len(predecessors) == 0 && was.normalization == nil {
+		predecessors = routesWithResponse(base, now)
+	}
+	w := Widening{Kind: Weakened, Route: now, Origins: now.Origins}
+	for _, old := range predecessors {
+		w.Weakenings = slices.DeleteFunc(slices.Clone(c.guardWeakenings(old, now)), Weakening.concernsOnlyBackends)
+		if len(w.Weakenings) == 0 {
+			return w, false
+		}
+		w.Baseline = old
+		w.BaselineOrigins = old.Origins
+	}
+	return w, w.Baseline != nil && allowsSomeClient(ir.GuardsOf(c.next.chain, now))
+}
+
+// concernsOnlyBackends reports whether the weakening shows a redirect to no further client.
+func (w Weakening) concernsOnlyBackends() bool {
+	return w.admitsSameClients() || w.Guard == RequestHeaders || w.Guard == RateLimit || w.Guard == Patch
 }

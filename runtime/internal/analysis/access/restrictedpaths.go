@@ -13,7 +13,7 @@ import (
 func (c *connection) compareRestrictions(was *rule, now *ir.Route) (out []Widening) {
 	// The branches of a split have the same RoutePolicy guards.
 	i := slices.IndexFunc(was.routes, func(r *ir.Route) bool { return servesContent(r) && slices.ContainsFunc(r.Features, isRestriction) })
-	if i < 0 || c.removal != nil {
+	if i < 0 || c.removal != nil || isUsersRedirect(now) {
 		return nil
 	}
 	old, current := servedRoute{c.base, was.routes[i]}, servedRoute{c.next, now}

@@ -188,7 +188,7 @@ func (c *connection) compares(r *ir.Route) bool {
 	if c.removal != nil {
 		return c.removal.follows(r)
 	}
-	return servesContent(r) || c.next.mayServeByPatch(r)
+	return servesContent(r) || c.comparesRedirect(r) || c.next.mayServeByPatch(r)
 }
 
 // comparePair reports whether a route and a rule of the baseline table make a candidate.
@@ -197,7 +197,11 @@ func (c *connection) comparePair(base *ruleTable, was *rule, now *ir.Route) (Wid
 	case c.removal != nil:
 		return c.replacement(was, now)
 	case now.Forward == nil:
-		if w, differs := c.comparePatchedResponse(was, now); differs || !servesContent(now) {
+		w, differs := c.comparePatchedResponse(was, now)
+		switch {
+		case !differs && c.comparesRedirect(now):
+			return c.compareRedirect(base, was, now)
+		case differs || !servesContent(now):
 			return w, differs
 		}
 		return c.compareResponse(base, was, now)
@@ -255,6 +259,10 @@ func protectsByResponding(r *ir.Route) bool {
 func (c *connection) keepsDestination(was, now *ir.Route) bool {
 	// Only Diff follows rewrites, by which GET /m/admin can reach the backend as /admin.
 	if c.detailed && !sameRewrite(was, now) {
+		return false
+	}
+	mayBypassGuards := c.detailed && (rewritesToOtherHost(was, now) || len(c.newMirrors(was, now)) > 0)
+	if mayBypassGuards {
 		return false
 	}
 	// For Diff, a cluster can keep its name while its Service leads elsewhere.

@@ -1,14 +1,17 @@
 package access
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/pem"
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/xdswrites"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// This file compares TLS from the client and TLS to the backend.
+// This file compares TLS from the client, to the backend and to the servers of guards.
 
 const noCertificate = "a client certificate is no longer required"
 
@@ -87,6 +90,58 @@ func (c *connection) upstreamWeakenings(was, now []ir.WeightedCluster, origins [
 		}
 	}
 	return out
+}
+
+// serverTrustWeakening compares the CAs for each server that the guards of both routes call. With a certificate of a new CA,
+// another server can pose as the issuer and publish its own keys.
+func (c *connection) serverTrustWeakening(was, now *ir.Route) *Weakening {
+	servers := xdswrites.GuardServers(c.base.chain, was)
+	for _, current := range xdswrites.GuardServers(c.next.chain, now) {
+		service, to := c.next.service(current), c.next.cluster(current).TLS
+		same := slices.DeleteFunc(slices.Clone(servers), func(old string) bool { return c.base.service(old) != service })
+		trustedLess := func(old string) bool { return c.trustsFurtherServer(c.base.cluster(old).TLS, to) }
+		if len(same) > 0 && every(same, trustedLess) {
+			server := strings.TrimPrefix(c.next.target(current), ir.ServiceSetPrefix)
+			return &Weakening{Guard: Authentication, Replaced: true, Origins: c.next.sourcesOfCA(to),
+				Detail: "the guard's server " + server + " may present a certificate that was not trusted before"}
+		}
+	}
+	return nil
+}
+
+func (c *connection) trustsFurtherServer(was, now *ir.UpstreamTLS) bool {
+	switch {
+	case tlsStrength(was) != verified:
+		return false
+	case tlsStrength(now) != verified || !acceptsNoMore(now.VerifySAN, was.VerifySAN):
+		return true
+	case was.Validation == now.Validation:
+		return slices.Contains(c.newCredentials, now.Validation)
+	}
+	return addsCA(c.base.secret(was.Validation), c.next.secret(now.Validation))
+}
+
+// sourcesOfCA returns the Secrets and ConfigMaps with the CAs of t, which may be nil.
+func (s side) sourcesOfCA(t *ir.UpstreamTLS) []ir.Origin {
+	if t == nil {
+		return nil
+	}
+	return s.secret(t.Validation).Sources
+}
+
+// addsCA reports whether now may trust a certificate that was rejects. Removing the old CA at the end of a rotation does not.
+func addsCA(was, now *ir.Secret) bool {
+	if was.CAFile != now.CAFile || !bytes.Equal(was.CRL, now.CRL) {
+		return true
+	}
+	return !bytes.Equal(was.CA, now.CA) && !subset(certificates(now.CA), certificates(was.CA))
+}
+
+func certificates(bundle []byte) (all []string) {
+	for block, rest := pem.Decode(bundle); block != nil; block, rest = pem.Decode(rest) {
+		all = append(all, string(block.Bytes))
+	}
+	return all
 }
 
 // acceptsOtherServers reports whether now may accept a backend's certificate that was rejects. Both must verify certificates.

@@ -46,7 +46,8 @@ func (c *connection) hasChangedBackend(r *ir.Route) bool {
 	if len(c.changedBackends) == 0 || r.Forward == nil {
 		return false
 	}
-	return slices.ContainsFunc(r.Forward.Clusters, func(x ir.WeightedCluster) bool { return c.changedBackends[x.Cluster] })
+	hasChangedMirror := slices.ContainsFunc(r.Forward.Mirrors, func(m ir.Mirror) bool { return c.changedBackends[m.Cluster] })
+	return hasChangedMirror || slices.ContainsFunc(r.Forward.Clusters, func(x ir.WeightedCluster) bool { return c.changedBackends[x.Cluster] })
 }
 
 // isUnchanged reports whether two virtual hosts handle every request alike. was may be nil.
@@ -164,7 +165,7 @@ func (c *Comparer) indexByHost(v *ir.VirtualHost) routesByHost {
 func (x routesByHost) objectsOn(hosts map[nameID]bool) map[nameID]bool {
 	objects := map[nameID]bool{}
 	for i, r := range x.summaries {
-		if hosts[r.host] && servesContent(x.Routes[i]) {
+		if isCompared := servesContent(x.Routes[i]) || isUsersRedirect(x.Routes[i]); isCompared && hosts[r.host] {
 			objects[r.owner] = true
 		}
 	}
