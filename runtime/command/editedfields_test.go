@@ -182,6 +182,8 @@ func partialRouteEdits() map[string]textEdit {
 		"removed mutual TLS of the host":   {mutual + nginxIngress("b", "/b"), mutual, "", 1},
 		"list that moves to a policy":      {site + listed, listed, withPolicy("/24"), 0},
 		"list that moves and widens":       {site + listed, listed, withPolicy("/16"), 1},
+		"snippet that drops a header":      {nginxIngress("a", "/", `configuration-snippet: 'proxy_set_header X-Role "";'`), "X-Role", "X-Other", 1},
+		"forwarded prefix":                 {nginxIngress("a", "/", "x-forwarded-prefix: /a"), "nginx.ingress.kubernetes.io/x-forwarded-prefix: /a, ", "", 0},
 		"list that is only removed":        {site + listed, listed, nginxIngress("a", "/admin"), 1},
 		"first list":                       addOffice(unguarded, 0),
 		"list that skips an unknown login": addOffice(digest, 2),

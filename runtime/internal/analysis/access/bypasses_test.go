@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 const toWeb = "backendRefs: [{name: web, port: 80}]"
@@ -148,5 +149,20 @@ func TestDiffReportsTheLostGuardOfARedirect(t *testing.T) {
 		"only to HTTPS":      {redirect("go", "a.test/", "scheme: https"), list, "", false, ""},
 		"removed with guard": {redirect("rest", "a.test/", "hostname: b.test"), link + list, "", false, ""},
 		"rate limit":         {link, guard("HTTPRoute", "go", "localRateLimit: {requests: 1, unit: Second}"), "", false, ""},
+	})
+}
+
+func TestOnlyAPolicyMakesAProxyHeaderOfAnIngressCount(t *testing.T) {
+	t.Parallel()
+	site := ingressOf("i", "a.test", "/", "web")
+	byModule := compile(t, site)
+	for r := range ir.AllRoutes(byModule.Program.RouteConfigs) { // as the ingress-nginx module does
+		if owner(r.Origins).Kind == "Ingress" {
+			r.RequestHeaders = ir.HeaderChanges{Remove: []string{"proxy"}, Add: []ir.HeaderValue{{Name: "x-scheme", Value: "http"}}}
+		}
+	}
+	testenv.Equal(t, "the module's headers", new(Comparer).Diff(byModule, compile(t, site), noTenant).Text(), "Access does not widen.\n")
+	checkDiffs(t, false, map[string]diffCase{
+		"policy": {site, guard("Ingress", "i", "requestHeaders: {remove: [proxy]}"), "", true, "request header proxy"},
 	})
 }
