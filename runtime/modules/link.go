@@ -135,6 +135,7 @@ func decodeNode(i abi.Item, original node, origins []ir.Origin, kept bool) (node
 		originalRoutes := map[string]*ir.Route{}
 		if original.host != nil {
 			origins, v.Listener, v.PortOwner = original.host.Origins, original.host.Listener, original.host.PortOwner
+			v.Parents = original.host.Parents
 			for _, r := range original.host.Routes {
 				if originalRoutes[r.Name] == nil {
 					originalRoutes[r.Name] = r
@@ -155,6 +156,7 @@ func decodeNode(i abi.Item, original node, origins []ir.Origin, kept bool) (node
 				r.Origins, r.Rule, r.Split, r.Policies = old.Origins, old.Rule, old.Split, old.Policies
 				r.Defaults = old.Defaults
 				r.ClearText = old.ClearText
+				r.Withheld = old.Withheld
 				r.Sources = old.Sources
 				r.RestoreReason(old)
 				wasmroutes.RestoreMarks(r, old)

@@ -26,6 +26,7 @@ func Fragment(origin *snapshot.Object, hostname string, r *ir.Route) (*ir.RouteF
 	sortMatches(r.Match.Query)
 	f.Group = groupKey(f.Hosts, &r.Match, 0, nil)
 	f.Order = orderKey(f.Hosts, f.Authority, &r.Match, 0, nil)
+	f.Rank = rankOf(f.Hosts, &r.Match, 0)
 	return f, nil
 }
 
@@ -36,6 +37,8 @@ func Reorder(f *ir.RouteFragment) {
 		precedence = 1
 	}
 	f.Order = orderKey(f.Hosts, f.Authority, &f.Route.Match, precedence, nil)
+	f.Rank.Path = f.Route.Match.Path
+	f.Rank.Precedence = precedence
 }
 
 // CheckSecretNamespace returns an error unless a Wasm module may name Secrets of the namespace for the object.

@@ -165,6 +165,7 @@ func (l *translation) probe(p probe) {
 	pattern := ir.HostPattern{Kind: ir.HostEvery}
 	l.out.Routes = append(l.out.Routes, &ir.RouteFragment{
 		Origin: l.o, Hosts: pattern, Route: r, Group: groupKey(pattern, &r.Match, 0, l.scratch[:0]), Order: orderKey(pattern, nil, &r.Match, 0, l.scratch[:0]),
+		Rank: rankOf(pattern, &r.Match, 0),
 	})
 }
 

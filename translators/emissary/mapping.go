@@ -72,6 +72,7 @@ func (l *translation) mapping(spec *api.MappingSpec) {
 	}
 	frag.Group = groupKey(pattern, &r.Match, precedence, l.scratch[:0])
 	frag.Order = orderKey(pattern, frag.Authority, &r.Match, precedence, l.scratch[:0])
+	frag.Rank = rankOf(pattern, &r.Match, precedence)
 	l.yieldToProbes(&r.Match, precedence)
 	l.out.Routes = append(l.out.Routes, frag)
 }

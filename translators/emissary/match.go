@@ -249,6 +249,15 @@ func groupKey(p ir.HostPattern, m *ir.Match, precedence int64, buf []byte) strin
 	return string(e)
 }
 
+// rankOf returns the rank of a route. A regular expression for the host counts as "*".
+func rankOf(p ir.HostPattern, m *ir.Match, precedence int64) ir.Rank {
+	rank := ir.Rank{Host: p.Value, Path: m.Path, Exact: m.PathKind == ir.PathExact, Precedence: precedence}
+	if p.Kind == ir.HostRegex || p.Kind == ir.HostNone {
+		rank.Host = "*"
+	}
+	return rank
+}
+
 // orderKey returns a key whose descending order is Emissary's route order. It compares precedence, path length,
 // specificity of headers and of query parameters, path kind, and finally the strings themselves. It orders all groups
 // without using object names. buf is a scratch buffer.

@@ -11,27 +11,72 @@ import (
 	"github.com/chancery-gateway/chancery/translators/emissary"
 )
 
-// RoutesBesideIngresses returns the HTTPRoutes that name such a Gateway or one of its ListenerSets, by namespace.
-func RoutesBesideIngresses(v *snapshot.View, options emissary.Options) map[string][]*snapshot.Object {
-	get := func(r snapshot.Ref) *snapshot.Object { return v.Get(r.GroupKind(), r.Namespace, r.Name) }
-	routes := map[string][]*snapshot.Object{}
-	for o := range v.List(api.KindHTTPRoute) {
-		for _, ref := range ParentRefs(o.Spec) {
-			parent := get(Parent(o, &ref).Ref())
-			if parent != nil && parent.GroupKind() == api.KindListenerSet {
-				gateway, _ := api.GatewayOf(parent)
-				parent = get(gateway)
-			}
-			if parent != nil && ServesIngresses(parent, options) {
-				routes[o.Namespace] = append(routes[o.Namespace], o)
+// routesByHost finds HTTPRoutes and GRPCRoutes by "namespace/hostname".
+var routesByHost = snapshot.NewIndex("gatewayapi/routes-by-host", func(o *snapshot.Object) (keys []string) {
+	for _, name := range routeHostnames(o) {
+		keys = append(keys, o.Namespace+"/"+name)
+	}
+	return keys
+}, api.KindHTTPRoute, api.KindGRPCRoute)
+
+// routeHostnames returns "*" for a route without hostnames.
+func routeHostnames(o *snapshot.Object) []string {
+	var names []gw.Hostname
+	switch spec := o.Spec.(type) {
+	case *gw.HTTPRouteSpec:
+		names = spec.Hostnames
+	case *gw.GRPCRouteSpec:
+		names = spec.Hostnames
+	}
+	if len(names) == 0 {
+		return []string{"*"}
+	}
+	return validHostnames(names)
+}
+
+// RouteWithoutAlias returns a route of the namespace that serves a host on the listeners of Ingresses, but not its alias, or nil.
+func RouteWithoutAlias(namespace, host, alias string, options emissary.Options, v *snapshot.View) *snapshot.Object {
+	var found []*snapshot.Object
+	for pattern := range hostname.CoveringByLabel(host) {
+		for route := range v.Lookup(routesByHost, namespace+"/"+pattern) {
+			listeners := sharedListenerNames(route, options, v)
+			servesAlias := coversName(listeners, alias) && coversName(routeHostnames(route), alias)
+			if coversName(listeners, host) && !servesAlias {
+				found = append(found, route)
 			}
 		}
 	}
-	return routes
+	if len(found) == 0 {
+		return nil
+	}
+	return slices.MinFunc(found, snapshot.OldestFirst)
 }
 
-// NamesHost reports whether one of an HTTPRoute's hostnames covers the name.
-func NamesHost(route *snapshot.Object, name string) bool {
-	spec, ok := route.Spec.(*gw.HTTPRouteSpec)
-	return ok && slices.ContainsFunc(validHostnames(spec.Hostnames), func(h string) bool { return hostname.Covers(h, name) })
+func coversName(patterns []string, name string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool { return hostname.Covers(pattern, name) })
+}
+
+// sharedListenerNames returns the hostnames of the listeners that a route names, if their Gateway serves Ingresses.
+func sharedListenerNames(route *snapshot.Object, options emissary.Options, v *snapshot.View) (names []string) {
+	get := func(r snapshot.Ref) *snapshot.Object { return v.Get(r.GroupKind(), r.Namespace, r.Name) }
+	for _, written := range ParentRefs(route.Spec) {
+		ref := Parent(route, &written)
+		owner := get(ref.Ref())
+		parent := owner
+		if parent != nil && parent.GroupKind() == api.KindListenerSet {
+			gateway, _ := api.GatewayOf(parent)
+			parent = get(gateway)
+		}
+		if parent == nil || !ServesIngresses(parent, options) {
+			continue
+		}
+		for _, l := range api.Listeners(owner) {
+			hasName := ref.SectionName == "" || ref.SectionName == string(l.Name)
+			hasPort := ref.Port == 0 || ref.Port == l.Port
+			if hasName && hasPort {
+				names = append(names, hostnameOf(&l))
+			}
+		}
+	}
+	return names
 }

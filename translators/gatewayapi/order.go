@@ -75,13 +75,18 @@ func appendInverted(k []byte, s string) []byte {
 
 // fragment emits a route for one hostname of one listener.
 func (t *translation) fragment(a *attachment, name string, r *ir.Route, rk *rank, position ...int) {
-	order := orderKey(a.matchingHostname(name), rk, t.object, position...)
+	shared := ir.Rank{Host: a.matchingHostname(name), Path: r.Match.Path, Exact: r.Match.PathKind == ir.PathExact}
+	if shared.Exact {
+		shared.Precedence = 1
+	}
+	order := orderKey(shared.Host, rk, t.object, position...)
 	t.out.Routes = append(t.out.Routes, &ir.RouteFragment{
 		Origin:  t.object,
 		Section: a.section(),
 		Hosts:   ir.HostPattern{Kind: ir.HostGlob, Value: name},
 		Group:   order,
 		Order:   order,
+		Rank:    shared,
 		Route:   r,
 		Always:  r.Match.PathKind != ir.PathRegex && ir.IsChallengePath(r.Match.Path),
 	})

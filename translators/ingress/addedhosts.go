@@ -12,6 +12,7 @@ import (
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/gatewayapi"
 	"github.com/chancery-gateway/chancery/translators/internal/annotations"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -79,6 +80,12 @@ func (l *translation) addHost(a addedHost, grants *tenancy.Grants) {
 	at, isOwn := "metadata.annotations."+a.key, a.by == l.o.Ref
 	l.v.List(tenancy.Kind) // The function below is kept for later snapshots, and must not outlive these grants.
 	obstacle := snapshot.Shared(l.v, l.f, "ingress/host-users", l.f.hostUsers, func(users *hostUsers) hostObstacle { return users.obstacle(a, grants) })
+	if obstacle.reason == "" && a.key == aliasKey {
+		// Only the routes of Ingresses are copied, so the alias would send a path that has moved to the route for /.
+		if route := gatewayapi.RouteWithoutAlias(l.o.Namespace, a.original, a.name, l.f.options, l.v); route != nil {
+			obstacle = hostObstacle{fmt.Sprintf("it would lack the routes and guards of %s, whose hostnames and listeners must cover it", route.Ref), route.Ref}
+		}
+	}
 	if obstacle.reason != "" {
 		if isOwn {
 			l.reportSkippedHost(a, at, obstacle)

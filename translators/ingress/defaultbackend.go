@@ -2,7 +2,6 @@ package ingress
 
 import (
 	"fmt"
-	"math"
 	"net/http"
 	"strings"
 
@@ -13,9 +12,6 @@ import (
 	"github.com/chancery-gateway/chancery/translators/internal/irname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
-
-// lastPrecedence puts a default backend after all other routes.
-const lastPrecedence = math.MinInt32
 
 // defaultBackend adds the routes of the default backend: for the hosts of the Ingress, and for hosts that no other namespace uses.
 func (l *translation) defaultBackend(spec *networking.IngressSpec) {
@@ -30,7 +26,7 @@ func (l *translation) defaultBackend(spec *networking.IngressSpec) {
 			d.Status = http.StatusServiceUnavailable
 		}
 		first := len(l.out.Routes)
-		l.route(h.name, d, &api.MappingSpec{Prefix: "/", Precedence: new(int64(lastPrecedence))}, spec.DefaultBackend, at)
+		l.route(h.name, d, &api.MappingSpec{Prefix: "/", Precedence: new(int64(ir.LastPrecedence))}, spec.DefaultBackend, at)
 		l.yield(first, yields)
 	}
 	for i, h := range l.named {
@@ -68,7 +64,7 @@ func (l *translation) reserve(h ruleHost, rule int) {
 		d.Status = http.StatusServiceUnavailable
 	}
 	first := len(l.out.Routes)
-	l.route(h.name, d, &api.MappingSpec{Prefix: "/", Precedence: new(int64(lastPrecedence - 1))}, nil, "")
+	l.route(h.name, d, &api.MappingSpec{Prefix: "/", Precedence: new(int64(ir.LastPrecedence - 1))}, nil, "")
 	for _, r := range l.out.Routes[first:] {
 		r.Group += "\x00" + l.o.Ref.String() // several Ingresses may reserve one host
 	}

@@ -48,6 +48,7 @@ func (f *FrontEnd) LowerWith(o *snapshot.Object, v *snapshot.View, claims Claims
 	l.checkAnnotations()
 	l.checkDefaultScheme()
 	l.readClearText()
+	l.guardsHost = l.hasHostGuard()
 	spec, read := l.read()
 	if !read || l.canary {
 		return l.out
@@ -133,6 +134,8 @@ type translation struct {
 	adoptedFrom string
 	// closed and canary follow from the annotations of other controllers.
 	closed, canary bool
+	// guardsHost is set if an annotation guards all paths of the rules' hosts.
+	guardsHost bool
 	// secured are the names of the hosts from spec.tls.
 	secured      []string
 	certificates []certificateClaim

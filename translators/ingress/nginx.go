@@ -181,6 +181,17 @@ var hostGuards = snapshot.NewIndex("ingress/host-guards", func(o *snapshot.Objec
 	return keys
 }, Kind)
 
+// hasHostGuard reports whether an annotation of the Ingress guards whole hosts, regardless of whether it is applied.
+func (l *translation) hasHostGuard() bool {
+	for key := range l.o.Annotations {
+		ofNginx := classify(l.o, key) == guardsHost && !annotations.IsIgnored(l.o, key)
+		if ofNginx || l.foreignScope(l.o, key) == annotations.Host {
+			return true
+		}
+	}
+	return false
+}
+
 // hostClosed reports whether another Ingress guards the whole host. Only an Ingress in the same namespace counts, so
 // that a tenant cannot close another tenant's routes.
 func (l *translation) hostClosed(host, path string) bool {

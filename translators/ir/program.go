@@ -357,6 +357,9 @@ type VirtualHost struct {
 	Listener string `json:"-"`
 	// PortOwner is set for a tenant's host that inherits the guards of the port.
 	PortOwner PortOwner `json:"-"`
+	// Parents is set on the listeners that a Gateway shares with Ingresses. It has the Gateways, listener and Host whose policies
+	// apply, from the widest to the narrowest.
+	Parents []PortOwner `json:"-"`
 	// Origins are the Host objects.
 	Origins []Origin `json:"origins,omitempty"`
 }

@@ -28,6 +28,9 @@ type Route struct {
 	Defaults TrafficDefaults `json:"-"`
 	// ClearText is set by the annotations of an Ingress.
 	ClearText ClearText `json:"-"`
+	// Withheld is the rule whose place a fixed response keeps, such as an HTTPS rule in clear text. It is never served, but the
+	// wider routes of the host must respect its guards.
+	Withheld *Route `json:"-"`
 	// Split lists the members of the route's canary group. The linker sets it.
 	Split []Origin `json:"-"`
 	// Policies are the RoutePolicies that apply to the route. If some of them close it, only those are listed.

@@ -214,6 +214,7 @@ func (p *httpPlan) planTLSConfig(name string, hosts, guests []*ir.HostFragment) 
 	}
 	slices.Sort(foreign)
 	plan.addMisdirected(slices.Compact(foreign))
+	p.share(plan, hosts, true)
 	plan.addPortDomains()
 	plan.excludeWildcards(excluded, func(h *hostPlan) bool { return h.fixed == nil }, p.linker, p.topology)
 	p.protectGuarded(plan, hosts)
@@ -243,6 +244,7 @@ func (p *httpPlan) planClear() {
 	open := func(h *ir.HostFragment) bool { return h.Closed == "" && h.Insecure == ir.InsecureRoute }
 	onOnePort := filter(p.hosts, p.losesGuardsInClearText)
 	plan.addMisdirected(namesOf(onOnePort))
+	p.share(plan, p.hosts, false)
 	plan.addPortDomains()
 	excluded := slices.DeleteFunc(slices.Clone(p.hosts), func(h *ir.HostFragment) bool {
 		if h.Domain != h.SNI {
@@ -283,6 +285,11 @@ func (p *httpPlan) addChain(name string, m ir.ChainMatch, hosts []*ir.HostFragme
 	for _, h := range hosts {
 		if h.Origin != nil {
 			c.Origins = append(c.Origins, h.Origin.Ref)
+		}
+	}
+	if tls != nil && p.topology.shares(p.listener) {
+		if s := p.topology.sharing.suppliers[hosts[0].SNI]; s != nil {
+			c.Origins = slices.Insert(c.Origins, len(p.out.Origins), s.Origin.Ref)
 		}
 	}
 	p.out.Chains = append(p.out.Chains, c)

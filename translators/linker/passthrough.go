@@ -25,7 +25,7 @@ func (l *Linker) attachPassthrough(t *topology, lf *ir.ListenerFragment, out *ir
 			}
 			return h.SNI == f.SNI && h.Origin != nil && !h.Synthesized && h.Origin.Namespace != f.Origin.Namespace
 		}
-		if taken[f.SNI] || slices.ContainsFunc(hosts.Covering(f.SNI), conflicts) {
+		if taken[f.SNI] || t.hasOlderSection(lf, f) || slices.ContainsFunc(hosts.Covering(f.SNI), conflicts) {
 			t.diagnostics = append(t.diagnostics, f.Origin.About(snapshot.Warning, codePassthrough, "spec.rules",
 				fmt.Sprintf("another object serves %q on listener %s, so TLS is not passed through", f.SNI, lf.Name), "remove one of the two claims"))
 			continue

@@ -52,7 +52,7 @@ func (t *topology) hasGuards(h *ir.HostFragment) bool {
 }
 
 // planQUIC records which hosts are served over HTTP/3 on each address and port, and which have guards there over TCP.
-func (t *topology) planQUIC(listeners []*ir.ListenerFragment, resolved [][]*ir.HostFragment) {
+func (t *topology) planQUIC(listeners []*ir.ListenerFragment, resolved, tlsOnly [][]*ir.HostFragment) {
 	t.quic = map[port]map[*ir.HostFragment]bool{}
 	t.guardedOverTCP = map[*ir.ListenerFragment][]*ir.HostFragment{}
 	for i, lf := range listeners {
@@ -63,7 +63,7 @@ func (t *topology) planQUIC(listeners []*ir.ListenerFragment, resolved [][]*ir.H
 			t.guardedOverTCP[lf] = filter(resolved[tcp], t.hasGuards)
 		}
 		served := map[*ir.HostFragment]bool{}
-		for _, h := range resolved[i] {
+		for _, h := range slices.Concat(resolved[i], tlsOnly[i]) {
 			if h.Closed == "" && quicObstacle(h.TLS) == "" {
 				served[h] = true
 			}

@@ -19,6 +19,7 @@ type variants struct {
 	grpc      map[*ir.Route]*ir.Route
 	redirects map[redirectKey]*ir.Route
 	splits    map[splitKey][]split
+	withheld  map[*ir.Route]map[withheldKey][]*ir.Route
 	// ofSections has the routes of the client setting httpsRedirect.
 	ofSections map[sectionRedirect][]*ir.Route
 }
@@ -43,7 +44,7 @@ type split struct {
 }
 
 func newVariants() variants {
-	return variants{grpc: map[*ir.Route]*ir.Route{}, ofSections: map[sectionRedirect][]*ir.Route{},
+	return variants{grpc: map[*ir.Route]*ir.Route{}, ofSections: map[sectionRedirect][]*ir.Route{}, withheld: map[*ir.Route]map[withheldKey][]*ir.Route{},
 		withPort: map[*ir.Route]*ir.Route{}, authority: map[*ir.Route]*ir.Route{}, insecure: map[*ir.Route]*ir.Route{}, redirects: map[redirectKey]*ir.Route{}, splits: map[splitKey][]split{}}
 }
 
@@ -101,6 +102,7 @@ func (v *variants) evict(f *ir.RouteFragment) {
 	delete(v.authority, f.Route)
 	delete(v.withPort, f.Route)
 	delete(v.grpc, f.Route)
+	delete(v.withheld, f.Route)
 }
 
 // endPass clears the cached splits. They are shared only within one Link, after which each group keeps its own routes.

@@ -127,12 +127,12 @@ func (p *sectionPlan) defaultSection() *ir.SectionFragment {
 func servesHTTPS(s *ir.SectionFragment) bool { return s.TLS != nil && s.HTTP != nil && s.Closed == "" }
 
 // addGatewayDomains adds the virtual hosts of the HTTPS sections of the default section's Gateway. The port's other hosts get 421.
-func (p *sectionPlan) addGatewayDomains(plan *configPlan, byDefault *ir.SectionFragment, used map[*routeSet]bool) {
+func (p *sectionPlan) addGatewayDomains(plan *configPlan, byDefault *ir.SectionFragment) {
 	var rejected []string
 	for _, s := range p.sections {
 		normalizesAlike := s.Settings.Normalization == byDefault.Settings.Normalization
 		if servesHTTPS(s) && s.Gateway == byDefault.Gateway && normalizesAlike && guestObstacle(s.TLS, byDefault.TLS) == "" {
-			p.addDomains(plan, s, used)
+			p.addDomains(plan, s)
 		} else if s.ReadTLS {
 			rejected = append(rejected, s.Hostname)
 		}

@@ -117,9 +117,9 @@ func hasSpellings(m *ir.Match) bool { return !matchesAllPaths(m) || hostNameAt(m
 // reject inserts each rejection before the first route that would forward its requests. dotted are protected routes of other
 // virtual hosts, whose requests this one receives if the host name ends with a dot.
 func (x *spellingPass) reject(own, dotted []*ir.Route) rewrittenList {
-	routes := own
+	routes := ir.Replace(own, protectedAt)
 	if len(dotted) > 0 {
-		routes = slices.Concat(dotted, own)
+		routes = slices.Concat(dotted, routes)
 	}
 	authService := x.chains.authService && slices.ContainsFunc(own, bypassesAuthService)
 	var protected []int

@@ -246,7 +246,7 @@ func (x *clearHost) checkTakenRequests(objects *snapshot.Snapshot, host *ir.Virt
 	isReported := map[ir.Origin]bool{redirect: true}
 	for _, r := range host.Routes[:at] {
 		forwardsClearText := r.Forward != nil && isRule(r) && !r.IsChallenge() && x.redirects[r] == nil
-		if !forwardsClearText || isReported[r.Origins[0]] {
+		if !forwardsClearText || !isGatewayAPI(r.Origins[0]) || isReported[r.Origins[0]] {
 			continue
 		}
 		ref := r.Origins[0]

@@ -90,7 +90,7 @@ var rejectsAllPaths = rejectionOf(ir.Match{PathKind: ir.PathPrefix, Path: "/"})
 
 func (d *hostDotter) routesOf(v *ir.VirtualHost) (routes []*ir.Route) {
 	var named, unnamed []*ir.Route
-	for _, r := range v.Routes {
+	for _, r := range ir.Replace(v.Routes, protectedAt) {
 		switch {
 		case !d.hasWeakerRoute(r):
 		case exactHost(r) != "":

@@ -17,7 +17,7 @@ type secureHost struct {
 	host   *ir.VirtualHost
 	// port is the public port of a Gateway's listener, or 0.
 	port uint32
-	// certificate is set for the host "*" outside Gateways, which also serves names that it has no certificate for.
+	// certificate is set if the host also serves Ingresses or Mappings for names that it may have no certificate for.
 	certificate *ir.Secret
 }
 
@@ -65,7 +65,8 @@ func newHTTPSSide(objects *snapshot.Snapshot, p *ir.Program) *httpsSide {
 			for _, domain := range v.Domains {
 				s := secureHost{domain: hostname.WithoutPort(domain), host: v, port: chain.PublicPort}
 				isCatchAll := s.domain == "*" && v.Listener == ""
-				if isCatchAll && chain.TLS != nil {
+				borrowsCertificate := v.Parents != nil && hasWideCertificate(chain)
+				if (isCatchAll || borrowsCertificate) && chain.TLS != nil {
 					s.certificate = cmp.Or(ir.Find(p.Secrets, cmp.Or(chain.TLS.Certificates...)), noCertificate)
 				}
 				hosts[gateway] = append(hosts[gateway], s)
@@ -78,13 +79,23 @@ func newHTTPSSide(objects *snapshot.Snapshot, p *ir.Program) *httpsSide {
 	return x
 }
 
+// hasWideCertificate reports whether the chain has a default certificate or that of a Gateway, which an Ingress has not chosen.
+func hasWideCertificate(c *ir.FilterChain) bool {
+	return len(c.Match.ServerNames) == 0 || slices.ContainsFunc(c.Origins, isGatewayAPI)
+}
+
+func isGatewayAPI(o ir.Origin) bool { return o.Group == api.KindGateway.Group }
+
+// isOfSection reports whether the virtual host has only the routes of a Gateway's listener.
+func isOfSection(v *ir.VirtualHost) bool { return v.Listener != "" && v.Parents == nil }
+
 var noCertificate = &ir.Secret{}
 
 func isRule(r *ir.Route) bool { return !r.Own && len(r.Origins) > 0 }
 
 // gatewayOf returns the Gateway of a virtual host, also through a ListenerSet. It returns the zero value for other hosts.
 func (x *httpsSide) gatewayOf(v *ir.VirtualHost) ir.Origin {
-	if v.Listener == "" {
+	if !isOfSection(v) {
 		return ir.Origin{}
 	}
 	owner := cmp.Or(v.Origins...)
@@ -103,7 +114,7 @@ func (x *httpsSide) counterparts(v *ir.VirtualHost) (found []secureHost) {
 	}
 	for _, domain := range v.Domains {
 		domain = hostname.WithoutPort(domain)
-		if v.Listener != "" { // Elsewhere, a narrower host has a clear-text side of its own.
+		if isOfSection(v) { // Elsewhere, a narrower host has a clear-text side of its own.
 			isSame := func(s secureHost) bool { return s.domain == domain }
 			found = append(found, slices.DeleteFunc(index.Covered(domain), isSame)...)
 		}
@@ -135,7 +146,7 @@ func (x *httpsSide) serves(s secureHost, r *ir.Route) bool {
 	if !x.rules[s.host][ruleName{r.Origins[0], r.Name}] {
 		return false
 	}
-	if s.certificate == nil || slices.Contains(s.host.Origins, r.Origins[0]) {
+	if s.certificate == nil || isGatewayAPI(r.Origins[0]) || slices.Contains(s.host.Origins, r.Origins[0]) {
 		return true
 	}
 	leaf, isParsed := x.leaves[s.certificate]

@@ -67,6 +67,7 @@ func (s *Stage) ReserveIdentityHeaders(p *ir.Program) *ir.Program {
 
 // withGuardsAndBackends returns the route as its author wants it, so that a missing Secret does not end the removal of its headers.
 func withGuardsAndBackends(r *ir.Route) *ir.Route {
+	r = ruleAt(r)
 	if r.Direct != nil && r.Direct.Intended != nil {
 		return r.Direct.Intended
 	}

@@ -69,7 +69,10 @@ func (p *pass) inheritedLayers(h *ir.VirtualHost) (layers []layer) {
 	if h.PortOwner != (ir.PortOwner{}) {
 		layers = p.serverLayers(layers, h.PortOwner.Object, h.PortOwner.Listener, portLevels)
 	}
-	if p.hasParent(h) {
+	for _, parent := range h.Parents {
+		layers = p.serverLayers(layers, parent.Object, parent.Listener, ownLevels)
+	}
+	if h.Parents == nil && p.hasParent(h) {
 		layers = p.serverLayers(layers, h.Origins[0], h.Listener, ownLevels)
 	}
 	p.lastHost, p.lastLayers = h, slices.Clip(layers)
@@ -78,7 +81,7 @@ func (p *pass) inheritedLayers(h *ir.VirtualHost) (layers []layer) {
 
 func haveSameParents(a, b *ir.VirtualHost) bool {
 	sameFirstOrigin := len(a.Origins) > 0 && len(b.Origins) > 0 && a.Origins[0] == b.Origins[0]
-	return sameFirstOrigin && a.Listener == b.Listener && a.PortOwner == b.PortOwner
+	return sameFirstOrigin && a.Listener == b.Listener && a.PortOwner == b.PortOwner && slices.Equal(a.Parents, b.Parents)
 }
 
 // hasParent reports whether the first origin of the virtual host is a parent whose policies it inherits.

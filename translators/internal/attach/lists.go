@@ -30,7 +30,7 @@ type attachedList struct {
 // attachTable applies the policies to one virtual host. Its state is its list of the last pass, or nil.
 func (p *pass) attachTable(t *ir.RouteTable[*attachedList]) {
 	routes := t.Host.Routes
-	if !slices.ContainsFunc(routes, func(r *ir.Route) bool { return !r.Own }) {
+	if !slices.ContainsFunc(routes, func(r *ir.Route) bool { return !r.Own || r.Withheld != nil }) {
 		t.State, t.Routes = nil, routes
 		return
 	}
@@ -115,6 +115,9 @@ func (p *pass) newList(key listKey, routes []*ir.Route, inherited []layer, previ
 
 // attachRoute returns the result for one route, or nil if no policy applies to it.
 func (p *pass) attachRoute(key routeKey, inherited []layer) *attachedRoute {
+	if key.route.Withheld != nil {
+		return p.attachWithheld(key, inherited)
+	}
 	layers, ofChallenge := p.allLayers(key.route, inherited), p.challengeSettings(key.route, inherited)
 	if len(layers)+len(ofChallenge) == 0 {
 		return nil

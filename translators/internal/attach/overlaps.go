@@ -111,6 +111,7 @@ func (s *Stage) GuardOverlaps(objects *snapshot.Snapshot, program *ir.Program) (
 }
 
 func mayHaveGuards(r *ir.Route) bool {
+	r = cmp.Or(r.Withheld, r)
 	return len(r.Policies) > 0 || len(r.Features) > 0 || r.Blocking() == ir.FailedClosed
 }
 
@@ -138,7 +139,9 @@ func (t *overlapTable) guard(host *ir.VirtualHost, services *serviceFinder) over
 	t.rules = make([]*rule, len(host.Routes))
 	for i, r := range host.Routes {
 		if t.overlaps.rules.Entries[r] == nil {
-			t.overlaps.rules.Entries[r] = t.newRule(r, t.layers(r, inherited), services.destinationOf(r))
+			source := ruleAt(r)
+			t.overlaps.rules.Entries[r] = t.newRule(source, t.layers(source, inherited), services.destinationOf(source))
+			t.overlaps.rules.Entries[r].Route = r // A withheld rule passes on its guards, and inherits none.
 		}
 		t.rules[i] = t.overlaps.rules.Entries[r]
 	}
@@ -328,7 +331,10 @@ func (r *rule) onlyAddsHeadersTo(other *rule) bool {
 	sameQuery := len(r.Match.Query) == len(other.Match.Query) && len(without(r.Match.Query, other.Match.Query)) == 0
 	addsMethod := slices.ContainsFunc(added, func(h ir.ValueMatch) bool { return !isClientHeader(h) && h.Name != ir.HostHeader })
 	// A Mapping and an Ingress have different conditions for one name.
-	isMet := func(h ir.ValueMatch) bool { return h.Name == ir.HostHeader && r.host != "" && r.host == other.host }
+	sameHost := r.host != "" && r.host == other.host
+	// The host of an HTTPRoute is that of its virtual host, where a wildcard Ingress also has conditions.
+	precedesWildcard := r.Rule > 0 && other.Rule == 0 && other.host == "" && cmp.Or(other.Origins...).Kind == "Ingress"
+	isMet := func(h ir.ValueMatch) bool { return h.Name == ir.HostHeader && (sameHost || precedesWildcard) }
 	lacksCondition := len(slices.DeleteFunc(other.addedTo(r), isMet)) > 0
 	return other.paths.Covers(&r.paths) && sameQuery && !addsMethod && !lacksCondition && slices.ContainsFunc(added, isClientHeader)
 }

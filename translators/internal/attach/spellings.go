@@ -184,7 +184,7 @@ func dotSegmentRoute(r *ir.Route, limit uint32) *ir.Route {
 	end := []rune(w.start)
 	end = end[max(len(end)-int(limit/4), 0):]
 	m.PathKind = ir.PathRegex
-	m.Path = `(?i).*`+regexp.QuoteMeta(string(end))+`\.\.?(?:(?:[/;]|%2f|%5c).*)?`
+	m.Path = `(?i).*` + regexp.QuoteMeta(string(end)) + `\.\.?(?:(?:[/;]|%2f|%5c).*)?`
 	m.IgnoreCase = false
 	return rejectionOf(m)
 }
