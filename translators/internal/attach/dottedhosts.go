@@ -81,6 +81,8 @@ type hostDotter struct {
 	// own has the routes of that host, whose spellings it protects already. open has those that forward, by Service.
 	own  map[*ir.Route]bool
 	open map[string][]*ir.Route
+	// byName has the routes of that host if a Gateway shares it.
+	byName map[string][]*ir.Route
 }
 
 // maxDottedRoutes limits the copies for a host whose routes do not name it. Above it, the name with a dot is rejected for all paths.
@@ -121,6 +123,9 @@ func (d *hostDotter) routesOf(v *ir.VirtualHost) (routes []*ir.Route) {
 
 // hasWeakerRoute reports whether the virtual host for "*" reaches the Service of r without its protection.
 func (d *hostDotter) hasWeakerRoute(r *ir.Route) bool {
+	if !isProtected(r, d.chains.authService) {
+		return false
+	}
 	if d.own == nil {
 		d.own, d.open = map[*ir.Route]bool{}, map[string][]*ir.Route{}
 		for _, own := range d.wildcard.Routes {
@@ -133,11 +138,26 @@ func (d *hostDotter) hasWeakerRoute(r *ir.Route) bool {
 			}
 		}
 	}
-	if d.own[r] || !isProtected(r, d.chains.authService) {
+	if d.own[r] || d.hasCopyOf(r) {
 		return false
 	}
 	isWeaker := func(other *ir.Route) bool { return lacksProtection(other, r, d.chains.authService) }
 	return slices.ContainsFunc(d.services.of(r), func(service string) bool { return slices.ContainsFunc(d.open[service], isWeaker) })
+}
+
+// hasCopyOf reports whether the virtual host for "*" has an equal route. The ports that a Gateway shares often have the same lists of
+// routes, so it depends on earlier edits whether their inherited routes have the same pointers.
+func (d *hostDotter) hasCopyOf(r *ir.Route) bool {
+	if d.wildcard.Parents == nil {
+		return false
+	}
+	if d.byName == nil {
+		d.byName = map[string][]*ir.Route{}
+		for _, own := range ir.Replace(d.wildcard.Routes, protectedAt) {
+			d.byName[own.Name] = append(d.byName[own.Name], own)
+		}
+	}
+	return containsEqual(d.byName[r.Name], r)
 }
 
 // dottedConditions returns alternatives for the name with a dot, and any port. The layout gives an exact name its own virtual

@@ -1,6 +1,7 @@
 package layout
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -12,7 +13,7 @@ type domainIndex struct {
 	indexed                *ir.RouteConfig
 	owners                 map[string]*ir.VirtualHost
 	invalid, prefixDomains bool
-	// splits holds the last split of each virtual host by its first domain, while the domains stay the same.
+	// splits holds the last split of each virtual host by its first domain, while only exact names come and go.
 	splits map[string]*lastSplit
 }
 
@@ -22,17 +23,9 @@ func (x *domainIndex) indexDomains(c *ir.RouteConfig) bool {
 	if last == c {
 		return !x.invalid
 	}
-	sameDomains := func(a, b *ir.VirtualHost) bool { return a == b || slices.Equal(a.Domains, b.Domains) }
 	x.indexed = c
-	if last != nil && slices.EqualFunc(last.VirtualHosts, c.VirtualHosts, sameDomains) {
-		for i, v := range c.VirtualHosts {
-			if v != last.VirtualHosts[i] {
-				for _, d := range v.Domains {
-					x.owners[d] = v
-				}
-			}
-		}
-		return !x.invalid
+	if last != nil && !x.invalid && x.update(last.VirtualHosts, c.VirtualHosts) {
+		return true
 	}
 	x.owners, x.invalid, x.prefixDomains = make(map[string]*ir.VirtualHost, len(c.VirtualHosts)), false, false
 	x.splits = nil
@@ -49,4 +42,42 @@ func (x *domainIndex) indexDomains(c *ir.RouteConfig) bool {
 		}
 	}
 	return !x.invalid
+}
+
+// update applies the changed virtual hosts. It returns false, maybe after some changes, if they differ in more than plain exact names.
+func (x *domainIndex) update(old, now []*ir.VirtualHost) bool {
+	removed := map[string]bool{}
+	var added []*ir.VirtualHost
+	for v, delta := range hostDeltas(ir.Changes(old, now)) {
+		if delta > 0 {
+			added = append(added, v)
+			continue
+		}
+		for _, d := range v.Domains {
+			removed[d] = true
+			delete(x.owners, d)
+		}
+	}
+	var changed []string
+	for _, v := range added {
+		for _, d := range v.Domains {
+			if x.owners[d] != nil {
+				return false
+			}
+			x.owners[d] = v
+			if !removed[d] {
+				changed = append(changed, d)
+			}
+			delete(removed, d)
+		}
+	}
+	for _, d := range slices.AppendSeq(changed, maps.Keys(removed)) {
+		if d == "" || !consistsOf(d, "") {
+			return false
+		}
+		for _, s := range x.splits {
+			s.evict(d)
+		}
+	}
+	return true
 }

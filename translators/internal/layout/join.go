@@ -41,10 +41,14 @@ func (u *hostUses) update(hosts []*ir.VirtualHost, sharing int) {
 	if sharing != u.sharing {
 		*u = hostUses{sharing: sharing}
 	}
-	for v, delta := range hostDeltas(ir.Changes(u.hosts, hosts)) {
-		if mayJoin(v) {
-			u.count(v.Routes, delta, sharing, linkedHash)
+	counted := func(v *ir.VirtualHost) []*ir.Route {
+		if v == nil || !mayJoin(v) {
+			return nil
 		}
+		return v.Routes
+	}
+	for old, now := range ir.Changes(u.hosts, hosts) {
+		u.replace(counted(old), counted(now), sharing, linkedHash)
 	}
 	u.hosts = hosts
 }

@@ -1,6 +1,7 @@
 package layout
 
 import (
+	"cmp"
 	"reflect"
 
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
@@ -18,6 +19,27 @@ type lastSplit struct {
 	list       routeList
 	// groups has the exact names whose routes the virtual host no longer needs.
 	groups map[string]*routeGroup
+	// parts is the result for source, which is nil after a change of the domain for one of names.
+	source *ir.VirtualHost
+	parts  []*ir.VirtualHost
+	names  map[string]*routeGroup
+}
+
+// unchangedSplit returns the parts of the last split if only other virtual hosts have changed, or nil.
+func (t *table) unchangedSplit(v *ir.VirtualHost) []*ir.VirtualHost {
+	last := t.splits[cmp.Or(v.Domains...)]
+	if last == nil || last.source != v || last.ignorePort != t.config.IgnorePort {
+		return nil
+	}
+	return last.parts
+}
+
+// evict removes the results that depend on whether a virtual host has the exact name.
+func (s *lastSplit) evict(name string) {
+	if s.names[name] != nil {
+		s.source = nil
+		delete(s.groups, name)
+	}
 }
 
 func headOf(v *ir.VirtualHost) ir.VirtualHost {
@@ -27,10 +49,7 @@ func headOf(v *ir.VirtualHost) ir.VirtualHost {
 }
 
 // keepSplit records a split. kept is the result of takeLastSplit.
-func (t *table) keepSplit(v *ir.VirtualHost, list routeList, members []*member, byName, kept map[string]*routeGroup) {
-	if len(members) == 0 {
-		return
-	}
+func (t *table) keepSplit(v *ir.VirtualHost, list routeList, members []*member, byName, kept map[string]*routeGroup, parts []*ir.VirtualHost) {
 	if kept == nil {
 		kept = make(map[string]*routeGroup, len(members))
 	}
@@ -39,10 +58,16 @@ func (t *table) keepSplit(v *ir.VirtualHost, list routeList, members []*member, 
 			kept[g.name] = &routeGroup{name: g.name, kept: &member{name: m.name, host: m.host, weight: m.weight}}
 		}
 	}
+	for name, g := range byName {
+		isUnused := g.kept == nil && len(g.domains) == 0 && !g.remains
+		if isUnused && !g.isServedElsewhere && !hostname.IsWildcard(name) {
+			kept[name] = &routeGroup{name: name, isServedElsewhere: true}
+		}
+	}
 	if t.splits == nil {
 		t.splits = map[string]*lastSplit{}
 	}
-	t.splits[v.Domains[0]] = &lastSplit{headOf(v), t.config.IgnorePort, list, kept}
+	t.splits[v.Domains[0]] = &lastSplit{headOf(v), t.config.IgnorePort, list, kept, v, parts, byName}
 }
 
 // takeLastSplit returns the routes of v, and the groups of its last split that are still valid. It removes that split.

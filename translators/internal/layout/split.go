@@ -26,6 +26,8 @@ type routeGroup struct {
 	remains bool
 	// kept is the member of an exact name from the last split, if that is still valid. The group then has no other content.
 	kept *member
+	// isServedElsewhere is set instead of kept if the last split has found that another virtual host has the name.
+	isServedElsewhere bool
 }
 
 // unsplit returns v without redundant conditions on :authority, or nil if its routes may be for several host names.
@@ -48,6 +50,9 @@ func (t *table) split(v *ir.VirtualHost) []*ir.VirtualHost {
 	if !t.indexDomains(t.config) {
 		return []*ir.VirtualHost{v}
 	}
+	if parts := t.unchangedSplit(v); parts != nil {
+		return parts
+	}
 	list, kept := t.takeLastSplit(v)
 	groups, byName := t.groupRoutes(list, kept)
 	members := make([]*member, 0, len(groups))
@@ -56,21 +61,30 @@ func (t *table) split(v *ir.VirtualHost) []*ir.VirtualHost {
 			members = append(members, g.kept)
 			continue
 		}
+		if g.isServedElsewhere {
+			continue
+		}
 		t.assignDomains(g, v)
 		if len(g.domains) > 0 {
 			members = append(members, t.groupMember(list, g, byName))
 		}
 	}
-	packed, ok := t.separate(v, list, members)
-	if ok {
-		t.keepSplit(v, list, members, byName, kept)
-	} else if len(kept) > 0 {
-		return t.split(v) // packing needs the routes of all members
-	} else if packed, ok = t.packBuckets(v, list, members); !ok {
-		return []*ir.VirtualHost{v}
+	parts, isSeparate := t.separate(v, list, members)
+	if !isSeparate {
+		if len(kept) > 0 {
+			return t.split(v) // packing needs the routes of all members
+		}
+		var ok bool
+		if parts, ok = t.packBuckets(v, list, members); !ok {
+			return []*ir.VirtualHost{v}
+		}
 	}
 	rest := &member{name: anyHost, ports: ir.AllPorts, shared: slices.DeleteFunc(groups, func(g *routeGroup) bool { return !g.remains })}
-	return append(packed, withRoutes(v, t.routesOf(list, []*member{rest})))
+	parts = append(parts, withRoutes(v, t.routesOf(list, []*member{rest})))
+	if isSeparate {
+		t.keepSplit(v, list, members, byName, kept, parts)
+	}
+	return parts
 }
 
 // splitSize estimates the number of routes in the result of split.
@@ -123,7 +137,7 @@ func (t *table) groupRoutes(list routeList, kept map[string]*routeGroup) (groups
 			}
 			byName[name], groups = g, append(groups, g)
 		}
-		if g.kept != nil {
+		if g.kept != nil || g.isServedElsewhere {
 			return
 		}
 		g.positions = append(g.positions, position)

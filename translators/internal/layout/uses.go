@@ -47,6 +47,15 @@ func (u *routeUses) count(routes []*ir.Route, delta, frequent int, hashOf func(*
 	}
 }
 
+// replace is count for a changed list. It skips the routes at the start and end that both versions have.
+func (u *routeUses) replace(old, now []*ir.Route, frequent int, hashOf func(*ir.Route) uint64) {
+	lists := u.lists - min(len(old), 1) + min(len(now), 1)
+	head, tail := ir.CommonEnds(old, now)
+	u.count(old[head:len(old)-tail], -1, frequent, hashOf)
+	u.count(now[head:len(now)-tail], 1, frequent, hashOf)
+	u.lists = lists
+}
+
 func (u *routeUses) mostlyCopies() bool { return 2*u.copies > u.total }
 
 // keyHash is equal for all routes that were made from one rule.
