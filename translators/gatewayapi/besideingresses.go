@@ -67,7 +67,7 @@ func sharedListenerNames(route *snapshot.Object, options emissary.Options, v *sn
 			gateway, _ := api.GatewayOf(parent)
 			parent = get(gateway)
 		}
-		if parent == nil || !ServesIngresses(parent, options) {
+		if parent == nil || !ServesIngresses(parent, options, v) {
 			continue
 		}
 		for _, l := range api.Listeners(owner) {

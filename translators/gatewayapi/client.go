@@ -229,7 +229,7 @@ func (t *translation) schemeOf(a *attachment) string {
 	gateway, listener := a.gateway.Ref, a.spec
 	terminated := planned(t.frontEnd, t.view, func(plans *listenerPlanSet) bool {
 		g := plans.gateways[gateway]
-		return g != nil && g.client.isTLSTerminated(listener)
+		return g != nil && g.portSettings(listener).isTLSTerminated(listener)
 	})
 	if terminated || listener.Protocol == gw.HTTPSProtocolType {
 		return "https"
@@ -254,7 +254,10 @@ func (t *translation) applyClientSettings(g *gatewayPlan, p *listenerPlan, f *ir
 		return
 	}
 	listener := p.spec
-	port, c := g.client.ofPort(listener.Port), g.settingsOf(p)
+	port, c := g.portSettings(listener), g.settingsOf(p)
+	if g.onDefaultListener(listener) {
+		c = port
+	}
 	port.markTranslated(f)
 	f.Settings, f.WrittenSettings, f.HealthPath = port.PortSettings, port.written, port.healthPath
 	f.FailedSettings = c.failed
@@ -286,6 +289,9 @@ func (t *translation) applyClientSettings(g *gatewayPlan, p *listenerPlan, f *ir
 	}
 	if c.forwardCertificate {
 		t.forwardClientCertificate(f)
+	}
+	if g.onDefaultListener(listener) { // The default listener has its own UDP port.
+		return
 	}
 	if c.servesHTTP3() {
 		t.enableHTTP3(g, listener, f)

@@ -109,6 +109,7 @@ func (f *FrontEnd) LowerWith(o *snapshot.Object, v *snapshot.View, extensions Ex
 	}
 	if owned {
 		t.checkAnnotations(o, "")
+		t.reportIgnoredSharing()
 	}
 	f.emissary.ApplyRouteDefaults(o, t.out, v)
 	return t.out

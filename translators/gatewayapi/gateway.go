@@ -21,6 +21,10 @@ func (t *translation) gateway(spec *gw.GatewaySpec) bool {
 	}
 	status := t.status()
 	status.Adopted = g.adopted
+	status.ServesIngresses = g.servesIngresses
+	if g.sharingError != "" {
+		t.fail(codeSharingPrivate, servesIngressesPath, g.sharingError, codeSharingPrivate.Cure)
+	}
 	if g.adopted {
 		t.reportAdopted(spec)
 	}

@@ -61,7 +61,7 @@ func (t *translation) ignoredListenerFields(g *gatewayPlan, p *listenerPlan) {
 	if value(spec.Hostname, "") != "" && !hasHostnames(spec) {
 		t.ignored(p.path+".hostname", fmt.Sprintf("protocol %s has no host names", spec.Protocol), "remove hostname")
 	}
-	if s := t.frontEnd.services; s != nil && !s.exposes(g, spec.Port) {
+	if s := g.services; s != nil && !s.exposes(g, spec.Port) {
 		message := fmt.Sprintf("the Gateway shares the Service %s, and port %d is not in --gateway-shared-ports", s.Template, spec.Port)
 		t.warn(codeListener, p.path+".port", message, "add the port to the chart's service.ports, or move the listener to another Gateway")
 	}

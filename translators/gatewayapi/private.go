@@ -38,15 +38,15 @@ func internalAnnotation[K, V ~string](annotations map[K]V) string {
 }
 
 // askedPrivate returns the key of the annotation with which the Gateway asks for an internal load balancer, or "".
-func (g *gatewayPlan) askedPrivate() string {
-	written := g.object.Spec.(*gw.GatewaySpec) // The spec of an adopted plan lacks the annotations.
+func askedPrivate(gateway *snapshot.Object) string {
+	written := gateway.Spec.(*gw.GatewaySpec) // The spec of an adopted plan lacks the annotations.
 	return internalAnnotation(value(written.Infrastructure, gw.GatewayInfrastructure{}).Annotations)
 }
 
 // keepPrivate gives such a Gateway its own Service, unless the main Service is internal too.
 func (f *FrontEnd) keepPrivate(g *gatewayPlan, v *snapshot.View) {
 	usesMainService := g.services != nil && g.service == ""
-	if !usesMainService || g.askedPrivate() == "" {
+	if !usesMainService || askedPrivate(g.object) == "" {
 		return
 	}
 	main := v.Service(f.options.Namespace, g.services.Template)
@@ -62,7 +62,7 @@ func (t *translation) rejectPublished(g *gatewayPlan, s *section) {
 	if !bindsAsWritten {
 		return
 	}
-	key := g.askedPrivate()
+	key := askedPrivate(g.object)
 	if key == "" {
 		return
 	}

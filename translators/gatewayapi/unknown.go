@@ -23,7 +23,8 @@ func selectsNetwork(field string) bool {
 // rejectUnknownNetwork keeps a Gateway that may ask for a private network from getting an address or a load balancer.
 func (g *gatewayPlan) rejectUnknownNetwork() {
 	for _, field := range sortedKeys(g.object.Undecoded) {
-		if selectsNetwork(field) && !g.adopted {
+		// On the default listeners, only closeForUnknownGuard applies, because an Ingress for / would get the requests of its routes.
+		if selectsNetwork(field) && !g.adopted && !g.servesIngresses {
 			g.accepted.fail(string(gw.GatewayReasonInvalid), field+" is not supported and could restrict access")
 		}
 	}

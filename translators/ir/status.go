@@ -11,6 +11,8 @@ type Status struct {
 	Generation int64
 	// Adopted marks a Gateway or ListenerSet of an adopted class. Its status is not written.
 	Adopted bool `json:",omitempty"`
+	// ServesIngresses marks a Gateway that shares the default listeners.
+	ServesIngresses bool `json:",omitempty"`
 	// Conditions are those of a GatewayClass, Gateway or ListenerSet as a whole.
 	Conditions []Condition
 	// Addresses are the status.addresses of a Gateway.
