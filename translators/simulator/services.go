@@ -58,10 +58,20 @@ func pickService(p *ir.Program, r Request, t *Trace) *ir.Listener {
 func onGateway(p *ir.Program, gateway string) *ir.Program {
 	namespace, name, _ := strings.Cut(gateway, "/")
 	isNamed := func(o ir.Origin) bool { return isGateway(o) && o.Namespace == namespace && o.Name == name }
+	hasHost := func(v *ir.VirtualHost) bool { return slices.ContainsFunc(v.Origins, isNamed) }
+	servesIt := func(c *ir.FilterChain) bool {
+		if slices.ContainsFunc(c.Origins, isNamed) {
+			return true
+		}
+		if c.HTTP == nil {
+			return false
+		}
+		config := findRouteConfig(p, c.HTTP.RouteConfig) // On a listener of Ingresses, only the virtual hosts name the Gateway.
+		return config != nil && slices.ContainsFunc(config.VirtualHosts, hasHost)
+	}
 	out := *p
 	out.Listeners = slices.DeleteFunc(slices.Clone(p.Listeners), func(l *ir.Listener) bool {
-		hasChain := slices.ContainsFunc(l.Chains, func(c *ir.FilterChain) bool { return slices.ContainsFunc(c.Origins, isNamed) })
-		return !hasChain && !slices.ContainsFunc(l.Origins, isNamed)
+		return !slices.ContainsFunc(l.Chains, servesIt) && !slices.ContainsFunc(l.Origins, isNamed)
 	})
 	return &out
 }

@@ -21,6 +21,12 @@ func listenerResource(l *ir.Listener) ir.Origin {
 	return ir.Origin{}
 }
 
+// isOnlyOfGateway reports whether the virtual host is on a Gateway's own port, as opposed to one that it shares with Ingresses.
+func (h *virtualHost) isOnlyOfGateway() bool {
+	isOfListener := func(at binding) bool { return at.listener != (ir.Origin{}) }
+	return h.node.Listener != "" && !slices.ContainsFunc(h.config.bindings, isOfListener)
+}
+
 // listenerParent returns a Listener resource as a parent, or nothing for the zero value.
 func listenerParent(ref ir.Origin, port uint32) []Parent {
 	if ref == (ir.Origin{}) {
@@ -52,7 +58,9 @@ func (b *builder) sections(ref ir.Origin) []*ir.SectionFragment {
 }
 
 func (b *builder) httpParents(v *ir.VirtualHost, at *binding) []Parent {
-	if v.Listener != "" && len(v.Origins) > 0 {
+	// An Ingress keeps its Listener if a Gateway shares it, so that creating the Gateway changes no decision about the Ingress.
+	keepsListener := at.listener != (ir.Origin{}) && b.object.Group != gatewayGroup
+	if v.Listener != "" && len(v.Origins) > 0 && !keepsListener {
 		return []Parent{b.gatewayParent(v.Origins[0], v.Listener, at.port)}
 	}
 	return listenerParent(at.listener, at.port)

@@ -99,7 +99,7 @@ func differingKeys[K comparable](before, after map[K][]successor) []K {
 // withFallbacks returns the virtual host, and those that would get its requests if it disappeared with its routes.
 func (h *virtualHost) withFallbacks() []*ir.VirtualHost {
 	hosts := []*ir.VirtualHost{h.node}
-	if h.node.Listener != "" { // The linker copies a listener's wildcard routes, and other listeners never get its hosts.
+	if h.isOnlyOfGateway() { // The linker copies a listener's wildcard routes, and other listeners never get its hosts.
 		return hosts
 	}
 	for _, domain := range h.node.Domains {

@@ -7,6 +7,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/translators/gatewayapi"
 	"github.com/chancery-gateway/chancery/translators/ingress"
 )
 
@@ -35,9 +36,13 @@ func (a *assumptions) reportedClientSettings() (put []*snapshot.Object, isComple
 	return put, isComplete
 }
 
-// usesDefault reports whether the reader's Ingresses get the default Listeners or Host, with reported client settings.
-// An assumed object of that kind would replace them, and so lose a setting such as httpsRedirect.
+// usesDefault reports whether the reader's Ingresses get the default Listeners or Host, with reported client settings or a Gateway's
+// routes. An assumed object of that kind would replace them, and so lose those routes or a setting such as httpsRedirect.
 func (a *assumptions) usesDefault(k snapshot.GroupKind) bool {
+	isShared := func(o *snapshot.Object) bool { return o.Annotations[gatewayapi.AnnotationServesIngresses] == "true" }
+	if a.hasAny(api.KindGateway, isShared) {
+		return true
+	}
 	if len(a.Reports) == 0 || a.known.Len(ingress.Kind) == 0 {
 		return false
 	}
