@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -92,6 +94,9 @@ func (w *workspace) diagnose(ctx context.Context, live *snapshot.Snapshot, e Edi
 	out.KeepsGuards = e.CompareGuards && keepsGuards(w.base, r, put)
 	if len(put) > 0 {
 		out.Own = evictions(w.base, r, put[0])
+	}
+	if about.GroupKind() == api.KindGateway {
+		out.Own = append(out.Own, serving.EndedSharing(w.base, r)...)
 	}
 	for _, d := range r.Diagnostics {
 		switch {

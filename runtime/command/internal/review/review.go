@@ -18,10 +18,12 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/session"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/routetest"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/checkout"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/classify"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/manifest"
 )
 
 // Options are the arguments of a review.
@@ -215,6 +217,10 @@ func (r *reviewer) compare(old, now *preview.Result) error {
 	}
 	r.addProblems(c, old, now)
 	r.addBrokenRoutes(c)
+	for _, d := range serving.EndedSharing(old.Result, now.Result) {
+		manifest.Resolve(now.Snapshot.Get(d.Object.GroupKind(), d.Object.Namespace, d.Object.Name).Source, &d)
+		r.report.Errors = append(r.report.Errors, d)
+	}
 	r.addBrokenCharts(now.Input)
 	r.report.MissingParents = missingParents(slices.Concat(old.Gaps, now.Gaps))
 	r.report.Unreadable = r.unreadableObjects(old.Snapshot, now.Snapshot)

@@ -1,0 +1,68 @@
+package command
+
+import (
+	"fmt"
+	"testing"
+)
+
+// sharedShop has a Gateway on the listeners of an Ingress. A guarded path has moved to an HTTPRoute.
+var sharedShop = fileTexts{
+	"base/platform.yaml": `
+{apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {name: c}, spec: {controllerName: chancery.dev/gateway-controller}}
+---
+{apiVersion: networking.k8s.io/v1, kind: IngressClass, metadata: {name: c}, spec: {controller: chancery.dev/ingress-controller}}
+---
+{apiVersion: v1, kind: Service, metadata: {name: web, namespace: shop}, spec: {ports: [{port: 80}]}}
+---
+{apiVersion: v1, kind: Service, metadata: {name: admin, namespace: shop}, spec: {ports: [{port: 80}]}}
+`,
+	"base/gateway.yaml": `
+apiVersion: gateway.networking.k8s.io/v1
+kind: Gateway
+metadata:
+  name: main
+  namespace: default
+  annotations: {chancery.dev/serves-ingresses: "true"}
+spec: {gatewayClassName: c, listeners: [{name: http, port: 8080, protocol: HTTP, allowedRoutes: {namespaces: {from: All}}}]}
+`,
+	"base/ingress.yaml": sharedIngress("shop", "shop.test", "/"),
+	"base/route.yaml": `
+{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: admin, namespace: shop, annotations: {chancery.dev/route-policies: office}},
+ spec: {parentRefs: [{name: main, namespace: default}], hostnames: [shop.test], rules: [{matches: [{path: {value: /admin}}], backendRefs: [{name: admin, port: 80}]}]}}
+---
+{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: office, namespace: shop}, spec: {ipAllow: [192.0.2.0/24]}}
+`,
+}
+
+func sharedIngress(namespace, host, path string) string {
+	return yamlObject("networking.k8s.io/v1", "Ingress", "name: web, namespace: "+namespace, fmt.Sprintf(
+		"spec: {ingressClassName: c, rules: [{host: %q, http: {paths: [{path: %s, pathType: Prefix, backend: {service: {name: web, port: {number: 80}}}}]}}]}", host, path))
+}
+
+func TestReviewRejectsTheEndOfASharedAddress(t *testing.T) {
+	const remove, code = "sed -i /serves-ingresses/d base/gateway.yaml", "CH-RUN-022"
+	ended, none := []string{"base/gateway.yaml:", "Ingress/shop/web", code}, []string{code}
+	runReviews(t, sharedShop, []reviewCase{
+		{name: "removed annotation", script: remove, exit: exitErrors, want: ended},
+		{name: "mistyped value", script: "sed -i s/true/ture/ base/gateway.yaml", exit: exitErrors, want: ended},
+		{name: "port 80", script: "sed -i s/8080/80/ base/gateway.yaml", exit: exitErrors, want: ended},
+		{name: "with the last Ingress", script: remove + "; rm base/ingress.yaml", unwanted: none},
+		{name: "deleted Ingress", script: "rm base/ingress.yaml", unwanted: none},
+		{name: "deleted Gateway", script: "rm base/gateway.yaml base/route.yaml", args: "--fail-on errors base", unwanted: none},
+	})
+}
+
+func TestCommandsShowBothKindsOnOneHost(t *testing.T) {
+	const flags = " --default-listeners --gateway-service-template chancery --gateway-shared-ports none base"
+	enterRepository(t)
+	writeTexts(t, sharedShop)
+	writeTexts(t, fileTexts{"tests.yaml": `tests:
+- {name: ingress, request: {url: "http://shop.test/"}, expect: {backend: "web.shop:80"}}
+- {name: office, request: {url: "http://shop.test/admin", gateway: main, clientAddress: 192.0.2.1}, expect: {backend: "admin.shop:80"}}
+- {name: stranger, request: {url: "http://shop.test/admin", clientAddress: 198.51.100.1}, expect: {status: 403}}
+`})
+	expectCommand(t, "", "check"+flags, 0, "2 routes checked")
+	expectCommand(t, "", "routes"+flags, 0, "Ingress/shop/web", "addresses  HTTPRoute/shop/admin")
+	expectCommand(t, "", "test --tests tests.yaml"+flags, 0, "3 of 3 tests passed")
+	expectCommand(t, "", "explain --gateway default/main"+flags+" -- http://shop.test/", 0, "port 8080", "verdict: reaches web.shop:80 (Ingress/shop/web")
+}
