@@ -53,6 +53,10 @@ func TestTutorials(t *testing.T) {
 				copyShippedModule(t, shell, "envoygateway", "envoy-gateway.wasm")
 			case "ingress-nginx-migration":
 				copyShippedModule(t, shell, "ingressnginx", "ingress-nginx.wasm")
+			case "ingress-to-httproute":
+				copyShippedModule(t, shell, "ingressnginx", "ingress-nginx.wasm")
+				// The default listeners have fixed ports, which this guide does not bind.
+				shell.Replacer = strings.NewReplacer("9000", strconv.Itoa(porttest.Free(t, 1)[0]))
 			case "grpc":
 				// With the flags of this build, the guide's server finds net/http in the build cache.
 				shell.Env = append(shell.Env, "GOFLAGS="+os.Getenv("GOFLAGS"))
