@@ -42,7 +42,7 @@ func (l *Linker) addCertificates(t *topology, hosts, tlsOnly, own, all []*ir.Hos
 	certified := map[string]*ir.HostFragment{}
 	for name := range names {
 		s := x.sections[true].owner(name, true)
-		if s == nil || s.TLS == nil || isClosed(s) {
+		if s == nil || s.TLS == nil || s.Demanding { // Ingresses can depend on the certificate of a closed section.
 			continue
 		}
 		candidates := ofAnyone

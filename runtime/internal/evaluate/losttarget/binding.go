@@ -12,6 +12,7 @@ import (
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/object"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/listset"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
@@ -152,6 +153,20 @@ func parentOf(v *ir.VirtualHost) target {
 		return target{}
 	}
 	return target{v.Origins[0], v.Listener}
+}
+
+func haveSameParents(a, b *ir.VirtualHost) bool {
+	return parentOf(a) == parentOf(b) && slices.Equal(a.Parents, b.Parents)
+}
+
+// hostTargets returns the targets whose policies apply to every route of a virtual host. On the listeners of Ingresses, those are
+// also the Gateways without a listener for its name.
+func hostTargets(objects *snapshot.Snapshot, v *ir.VirtualHost) []target {
+	targets := parentTargets(objects, parentOf(v))
+	for _, p := range v.Parents {
+		targets = listset.Union(targets, parentTargets(objects, target{p.Object, p.Listener})...)
+	}
+	return targets
 }
 
 func isParent(ref snapshot.Ref) bool {

@@ -63,7 +63,7 @@ func (c *changedBinding) add(config *ir.RouteConfig, v *ir.VirtualHost, r *ir.Ro
 // changedRoutes returns the routes of was that have policies, and that now may have lost. Either virtual host may be nil.
 func (in *Round) changedRoutes(was, now *ir.VirtualHost) (routes []*ir.Route) {
 	guarded := routesWithPolicies(was)
-	if len(guarded) == 0 || now == nil || parentOf(now) != parentOf(was) {
+	if len(guarded) == 0 || now == nil || !haveSameParents(now, was) {
 		return guarded
 	}
 	moved, served := map[*ir.Route]bool{}, map[sourceRule]bool{}
@@ -132,7 +132,7 @@ func wasGuardedBy(r *ir.Route, policy snapshot.Ref) bool {
 // bindingsTo works out why a policy applied to a route, which the IR does not record.
 func (in *Round) bindingsTo(policy *ir.RoutePolicy, v *ir.VirtualHost, r *ir.Route) (out []*record) {
 	objects := in.Baseline.Admitted
-	for _, t := range append(parentTargets(objects, parentOf(v)), routeTargets(objects, r)...) {
+	for _, t := range append(hostTargets(objects, v), routeTargets(objects, r)...) {
 		if refersTo(policy, t) {
 			out = append(out, in.newRecord(policy, t, byReference))
 		}

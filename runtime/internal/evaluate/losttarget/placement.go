@@ -25,11 +25,13 @@ type placement struct {
 func (in *Round) place(wanted map[snapshot.Ref]bool) *placement {
 	p := &placement{in, map[target]bool{}, map[target]map[target]bool{}}
 	isWanted := func(o ir.Origin) bool { return wanted[o] }
-	var parents []target // ends with the parent of the last virtual host, which its neighbors usually share
+	var last *ir.VirtualHost
+	var parents []target // those of last, which its neighbors usually share
 	for _, config := range in.Result.Intermediate.Unrestricted.RouteConfigs {
 		for _, v := range config.VirtualHosts {
-			if parent := parentOf(v); len(parents) == 0 || parents[len(parents)-1] != parent {
-				parents = append(parentTargets(in.Result.Admitted, parent), parent)
+			if last == nil || !haveSameParents(last, v) {
+				last = v
+				parents = append(hostTargets(in.Result.Admitted, v), parentOf(v))
 				for _, t := range parents {
 					p.parents[t] = true
 				}
