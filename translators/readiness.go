@@ -154,7 +154,11 @@ func (t *statusTracker) withProgrammed(s *ir.Status) *ir.Status {
 				}
 				return false
 			}
-			reason, message = "Shadowed", t.shadowed[attachmentRef{s.Object, l}]
+			refusal := t.shadowed[attachmentRef{s.Object, l}]
+			reason, message = "Shadowed", refusal.Why
+			if refusal.Closed {
+				reason = "Closed"
+			}
 			return message == ""
 		})
 		if !served && message != "" {

@@ -19,8 +19,8 @@ type statusTracker struct {
 	attached map[listenerRef]map[snapshot.Ref]struct{}
 	// rejectedListeners holds the linker's reasons for not serving a listener that the front end accepted.
 	rejectedListeners map[listenerRef]string
-	// shadowed holds the reason why an attached route receives no connections.
-	shadowed map[attachmentRef]string
+	// shadowed holds the reason why an attached route receives no connections, or is closed.
+	shadowed map[attachmentRef]linker.RouteRefusal
 	// listenerSets are the ListenerSets of each Gateway.
 	listenerSets map[snapshot.Ref]map[snapshot.Ref]bool
 	// changedParents are the Gateways and ListenerSets whose conditions may have changed since the last list.
@@ -115,10 +115,10 @@ func (t *statusTracker) setShadowedRoutes(all []linker.RouteRefusal) {
 	for a := range t.shadowed {
 		t.dirty[a.route] = struct{}{}
 	}
-	t.shadowed = map[attachmentRef]string{}
+	t.shadowed = map[attachmentRef]linker.RouteRefusal{}
 	for _, r := range all {
 		if r.Section.Origin != nil {
-			t.shadowed[attachmentRef{r.Object.Ref, listenerRef{r.Section.Origin.Ref, r.Section.Listener}}] = r.Why
+			t.shadowed[attachmentRef{r.Object.Ref, listenerRef{r.Section.Origin.Ref, r.Section.Listener}}] = r
 			t.dirty[r.Object.Ref] = struct{}{}
 		}
 	}

@@ -20,7 +20,9 @@ const sharedAddress = `
  spec: {gatewayClassName: chancery, listeners: [{name: http, port: 8080, protocol: HTTP, allowedRoutes: {namespaces: {from: All}}}]}}
 ---
 {apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: web, namespace: default},
- spec: {ingressClassName: chancery, rules: [{http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: web, port: {number: 80}}}}]}}]}}
+ spec: {ingressClassName: chancery, rules: [{http: {paths: [
+   {path: /, pathType: Prefix, backend: {service: {name: web, port: {number: 80}}}},
+   {path: /api, pathType: Prefix, backend: {service: {name: web, port: {number: 80}}}}]}}]}}
 ---
 {apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: api, namespace: default},
  spec: {parentRefs: [{name: main, namespace: chancery}], rules: [{matches: [{path: {value: /api}}], backendRefs: [{name: api, port: 80}]}]}}
@@ -60,8 +62,7 @@ func TestGatewayAndIngressShareTheMainAddress(t *testing.T) {
 		client.Apply(fmt.Sprintf(sharedBackend, name, ip, port))
 	}
 	client.Apply(sharedAddress)
-	pod.awaitResponse("/api", http.StatusOK, "api")
-	pod.awaitResponse("/", http.StatusOK, "web")
+	pod.awaitResponse("/api", http.StatusOK, "web")
 
 	objects := kubetest.Objects(t, []byte(sharedAddress))
 	gateway, ingress, route := objects[0], objects[1], objects[2]
@@ -77,10 +78,15 @@ func TestGatewayAndIngressShareTheMainAddress(t *testing.T) {
 	awaitStatus(ingress, `"ip":"203.0.113.10"`)
 	awaitStatus(gateway, `"addresses":[{"type":"IPAddress","value":"203.0.113.10"}]`)
 	awaitStatus(gateway, `"reason":"Programmed","status":"True","type":"Programmed"}],"listeners":[{"attachedRoutes":1`)
-	awaitStatus(route, `"status":"True","type":"Accepted"`)
+	awaitStatus(route, `"reason":"Shadowed"`)
 	all, err := services.List(t.Context(), metav1.ListOptions{})
 	check(all, err)
 	expectText(t, asJSON(t, all), "!gateway-name", `!"port":8080`)
+
+	const move = `[{"op": "remove", "path": "/spec/rules/0/http/paths/1"}]`
+	check(client.Of(ingress).Patch(t.Context(), "web", types.JSONPatchType, []byte(move), metav1.PatchOptions{}))
+	pod.awaitResponse("/api", http.StatusOK, "api")
+	pod.awaitResponse("/", http.StatusOK, "web")
 
 	// The API server stores the edit while it cannot call the webhook, so this is a dry run.
 	const removal = `{"metadata": {"annotations": {"chancery.dev/serves-ingresses": null}}}`
