@@ -241,6 +241,34 @@ func TestListenerOnAPortOfIngressesNamesTheFix(t *testing.T) {
 	}
 }
 
+func TestAliasNeedsEachRouteOfItsHost(t *testing.T) {
+	t.Parallel()
+	const host, alias = "a.example.com", "a.example.org"
+	route := func(kind, spec string) string { return manifestOf(kind, "moved", spec+", rules: [{"+toWeb+"}]") }
+	for title, c := range map[string]struct {
+		objects   string
+		isMissing bool
+	}{
+		"an HTTPRoute for the host":           {route("HTTPRoute", toMain+", hostnames: [a.example.com]"), true},
+		"a GRPCRoute for its wildcard":        {route("GRPCRoute", toMain+", hostnames: ['*.example.com']"), true},
+		"both names":                          {route("HTTPRoute", toMain+", hostnames: [a.example.com, a.example.org]"), false},
+		"both names on a narrower listener":   {route("HTTPRoute", toMainHTTPS+", hostnames: [a.example.com, a.example.org]"), true},
+		"no hostnames":                        {route("HTTPRoute", toMain), false},
+		"no hostnames on a narrower listener": {route("HTTPRoute", toMainHTTPS), true},
+		"another host":                        {route("HTTPRoute", toMain+", hostnames: [b.example.com]"), false},
+		"a Gateway without the annotation":    {route("HTTPRoute", toMain+", hostnames: [a.example.com]") + mainGateway("", 9080, 9443, ""), false},
+	} {
+		t.Run(title, func(t *testing.T) {
+			t.Parallel()
+			edits, _ := parse(t, "in.yaml", c.objects)
+			s := load(t, "in.yaml", sharingBase()+sharingGateway("*.example.com")).Derive(edits, nil, nil)
+			options := emissary.New(emissary.Options{DefaultListeners: true}).Options()
+			missing := gatewayapi.RouteWithoutAlias("app", host, alias, options, snapshot.NewView(s))
+			testenv.Equal(t, "the alias lacks a route", missing != nil, c.isMissing)
+		})
+	}
+}
+
 // sharedTemplates are objects that conflict often. "<x|y>" is a random choice.
 var sharedTemplates = func() []string {
 	const (

@@ -149,20 +149,24 @@ func (in tenantInput) addTo(s *snapshot.Snapshot) *snapshot.Snapshot {
 }
 
 func newTenantCompiler(mode tenancy.Mode, extender translators.Extender) *translators.Compiler {
+	return newTenantCompilerWith(emissary.Options{}, mode, extender)
+}
+
+func newTenantCompilerWith(options emissary.Options, mode tenancy.Mode, extender translators.Extender) *translators.Compiler {
 	admitter := policies.New(policies.Options{Point: "compile", Namespaces: []string{"default"}, Tenancy: mode})
-	front := emissary.New(emissary.Options{})
+	front := emissary.New(options)
 	return translators.New(translators.Options{Admitter: admitter, Grants: admitter.Grants, Extender: extender,
 		FrontEnds: []translators.FrontEnd{front, ingress.New(front), gatewayapi.New(front, gatewayapi.Options{}), knative.New(front, "default"), routepolicy.New(front)}})
 }
 
-// tenantRequest parses "port authority/path". Ports 7443 and 7444 use TLS.
+// tenantRequest parses "port authority/path". Ports 7443, 7444 and 8443 use TLS.
 func tenantRequest(text string) simulator.Request {
 	r := simulator.Request{Method: "GET", Scheme: "http"}
 	var target string
 	fmt.Sscan(text, &r.Port, &target)
 	slash := strings.Index(target, "/")
 	r.Host, r.Path = target[:slash], target[slash:]
-	if r.TLS = r.Port == 7443 || r.Port == 7444; r.TLS {
+	if r.TLS = r.Port == 7443 || r.Port == 7444 || r.Port == 8443; r.TLS {
 		r.Scheme = "https"
 		r.SNI, _, _ = strings.Cut(strings.ToLower(r.Host), ":")
 	}

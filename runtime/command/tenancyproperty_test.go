@@ -21,6 +21,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
 )
@@ -267,6 +268,72 @@ func TestUnassignedNamespacesLeaveTenantHosts(t *testing.T) {
 		if found := findInterference(t, compile, n, manifests, uint64(seed), 400); found != "" {
 			t.Errorf("seed %d, %s", seed, found)
 		}
+	}
+}
+
+// sharedAddress has tenant a's Ingresses and HTTPRoutes on a Gateway that serves Ingresses.
+const sharedAddress = `
+Tenant /a owner: a, namespaces: [a], hosts: [a.test, '*.a.test'], paths: [{host: api.test, prefix: /a}]
+Tenant /b owner: b, namespaces: [b], hosts: [b.test, '*.b.test'], paths: [{host: api.test, prefix: /b/}]
+IngressClass /ours controller: chancery.dev/ingress-controller
+GatewayClass /ours controllerName: chancery.dev/gateway-controller
+Gateway default/shared gatewayClassName: ours, allowedListeners: {namespaces: {from: All}}, listeners: [{name: http, port: 8080, protocol: HTTP, $ALL}, ` +
+	`{name: https, port: 8443, protocol: HTTPS, hostname: '*.test', tls: {certificateRefs: [{name: cert}]}, $ALL}] $ANNOTATIONS chancery.dev/serves-ingresses: 'true'
+Service a/web ports: [{port: 80}]
+Service b/web ports: [{port: 80}]
+Service free/web ports: [{port: 80}]
+Ingress a/web ingressClassName: ours, rules: [{host: a.test, $ROOT}], tls: [{hosts: [a.test], secretName: cert}]
+Ingress a/wild ingressClassName: ours, rules: [{host: '*.a.test', $ROOT}]
+Ingress a/api ingressClassName: ours, rules: [{host: api.test, http: {paths: [{path: /a, pathType: Prefix, backend: $BACKEND}]}}]
+HTTPRoute a/cart $PARENT, hostnames: [a.test, '*.a.test'], rules: [{matches: [{path: {value: /cart/}}], $REFS}]
+HTTPRoute a/api $PARENT, hostnames: [api.test], rules: [{matches: [{path: {value: /a/1}}], $REFS}]
+`
+
+// sharedAddressTemplates are the objects of tenant b and of a namespace without a Tenant on that Gateway.
+var sharedAddressTemplates = strings.Split(strings.NewReplacer(
+	"$N", "<b|free>/<m|k>@<2001|2030>", "$HOST", "'<a.test|x.a.test|*.a.test|api.test|api.test|b.test|*.b.test|*.test|*.test|other.test>'",
+	"$PATH", "</|/cart/|/any/|/a|/a/1|/b/|/b/1>", "$TO", "parentRefs: [<{name: shared, namespace: default<|, sectionName: http|, sectionName: https>}|{kind: ListenerSet, name: m}>]",
+).Replace(`Ingress $N ingressClassName: ours, rules: [{<host: $HOST, |host: $HOST, |>http: {paths: [{path: $PATH, pathType: Prefix, backend: $BACKEND}]}}]<|, tls: [{<hosts: [$HOST], |>secretName: cert}]|, defaultBackend: $BACKEND><|| $ANNOTATIONS nginx.ingress.kubernetes.io/server-snippet: deny all>
+HTTPRoute $N $TO, <hostnames: [$HOST], |>rules: [{matches: [{path: <{value: $PATH}|{value: $PATH}|{type: RegularExpression, value: '/.*'}>}], $REFS}]
+HTTPRoute $N $TO, hostnames: [$HOST], rules: [{matches: [{path: {value: $PATH}}], $REFS}]
+GRPCRoute $N $TO, <hostnames: [$HOST], |>rules: [{$REFS}]
+<ListenerSet $N parentRef: {name: shared, namespace: default}|ListenerSet $N parentRef: {name: shared, namespace: default}|Gateway <b|free>/<m|k>@2030 gatewayClassName: ours>, listeners: [{name: l, <hostname: $HOST, |hostname: $HOST, |><port: 8080, protocol: HTTP|port: 8443, protocol: HTTPS, tls: {certificateRefs: [{name: <cert|cert|missing>}]}>}] $ANNOTATIONS chancery.dev/serves-ingresses: 'true'
+RoutePolicy $N targetRefs: [{<group: networking.k8s.io, kind: Ingress|group: gateway.networking.k8s.io, kind: <HTTPRoute|HTTPRoute|ListenerSet|Gateway>>, name: <m|k>}], ipAllow: [<192.0.2.1|x>]`), "\n")
+
+func TestTenantNonInterferenceOnASharedAddress(t *testing.T) {
+	// A name can get a virtual host of its own, where its routes lack their condition on the host.
+	withoutMatch := func(p *ir.Program, r simulator.Request) handling {
+		h := handlingOf(p, r)
+		for i, o := range h.Outcomes {
+			if o.Matched != nil {
+				h.Outcomes[i].Matched = new(*o.Matched)
+				h.Outcomes[i].Matched.Match = ir.Match{}
+			}
+		}
+		return h
+	}
+	base := decodeTenantInput(t, tenantManifests(sharedAddress)+tenantSecrets(t)).addTo(snapshot.Empty())
+	n, requests := neighbor{sharedAddressTemplates, withoutMatch}, requestsOfTenantA(8080, 8443)
+	newCompiler := func(mode tenancy.Mode) *translators.Compiler {
+		return newTenantCompilerWith(emissary.Options{DefaultListeners: true}, mode, nil)
+	}
+	for seed := range uint64(2) {
+		compiler, steps := newCompiler(tenancy.Enforce), 0
+		compile := func(s *snapshot.Snapshot) *translators.Result {
+			r := compiler.Compile(s)
+			steps++
+			if steps%10 == 0 && programJSON(t, r) != programJSON(t, newCompiler(tenancy.Enforce).Compile(s)) {
+				t.Fatalf("seed %d step %d: the incremental result differs from a cold compile", seed, steps)
+			}
+			return r
+		}
+		expectDestinations(t, compile(base), "8080 a.test/ = a; 8443 a.test/cart/1 = a; 8443 x.a.test/cart/1 = a; 8443 api.test/a/1 = a")
+		if found := n.findChange(t, compile, base, requests, seed, testenv.Effort(200, 1000, 2500)); found != "" {
+			t.Errorf("seed %d, %s", seed, found)
+		}
+	}
+	if n.findChange(t, newCompiler(tenancy.Warn).Compile, base, requests, 0, 100) == "" {
+		t.Error("the test finds no interference without isolation")
 	}
 }
 

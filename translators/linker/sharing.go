@@ -37,7 +37,11 @@ type sharing struct {
 	// lasting has the names that need a domain even without routes, and names adds those of the routes at the last rebuild.
 	lasting map[string]bool
 	names   *hostname.Index[string]
-	configs map[string]*sharedConfig
+	// configs is keyed by name, and configsOf by the domains of their hosts.
+	configs   map[string]*sharedConfig
+	configsOf map[string][]*sharedConfig
+	// hasPortDomain is set if that of one of their plans is.
+	hasPortDomain bool
 	// listeners has the default listeners for TCP, by whether they have TLS.
 	listeners map[bool]*sharedListener
 	// hidden maps the names whose routes get no requests to the object that takes them.
@@ -141,7 +145,8 @@ func (l *Linker) planSharing(t *topology) {
 	x := &sharing{
 		gateways: slices.SortedFunc(maps.Keys(gateways), ir.Origin.Compare),
 		sections: map[bool]*sectionPlan{}, byName: map[string]*ir.SectionFragment{}, lasting: map[string]bool{},
-		configs: map[string]*sharedConfig{}, listeners: map[bool]*sharedListener{}, hidden: map[sectionName]ir.Origin{},
+		configs: map[string]*sharedConfig{}, configsOf: map[string][]*sharedConfig{},
+		listeners: map[bool]*sharedListener{}, hidden: map[sectionName]ir.Origin{},
 		certified: map[certifiedHost]*ir.HostFragment{}, suppliers: map[string]*ir.SectionFragment{}, merged: map[mergeKey]*mergedRoutes{},
 	}
 	t.sharing = x
@@ -214,6 +219,7 @@ func (p *httpPlan) share(plan *configPlan, hosts []*ir.HostFragment, tls bool) {
 	var domains []string
 	for _, h := range hosts {
 		c.owners[h.Domain].host = h
+		t.sharing.configsOf[h.Domain] = append(t.sharing.configsOf[h.Domain], c)
 		domains = append(domains, h.Domain)
 		domains = append(domains, t.sharing.names.Covered(h.Domain)...)
 	}
@@ -245,6 +251,7 @@ func (p *httpPlan) share(plan *configPlan, hosts []*ir.HostFragment, tls bool) {
 		}
 	}
 	plan.isShared = true
+	t.sharing.hasPortDomain = t.sharing.hasPortDomain || plan.hasPortDomain
 	plan.excludeWildcards(wildcards, func(h *hostPlan) bool { return h.fixed == nil }, l, t)
 }
 
@@ -274,20 +281,17 @@ func (l *Linker) sharedHost(t *topology, c *sharedConfig, domain string) *shared
 	name := hostname.WithoutPort(domain)
 	out := &sharedHost{config: c, section: t.sharing.sections[c.tls].owner(name, c.tls)}
 	secure := t.sharing.sections[true].owner(name, true)
-	for _, tls := range []bool{true, false} {
-		for pattern := range hostname.CoveringByLabel(name) {
-			s := t.sharing.sections[tls].named[sectionName{tls, pattern}]
-			if s == nil || len(l.routes.sectionBuckets(s.Name, name)) == 0 {
-				continue
-			}
-			switch set := l.routes.sectionSet(s.Name, name); s {
-			case out.section:
-				out.own = set
-			case secure:
-				out.secure = set
-			default:
-				out.others = append(out.others, set)
-			}
+	for _, s := range t.sharing.covering(name) {
+		if len(l.routes.sectionBuckets(s.Name, name)) == 0 {
+			continue
+		}
+		switch set := l.routes.sectionSet(s.Name, name); s {
+		case out.section:
+			out.own = set
+		case secure:
+			out.secure = set
+		default:
+			out.others = append(out.others, set)
 		}
 	}
 	return out
@@ -332,127 +336,16 @@ func (l *Linker) planSharedHost(t *topology, owner *domainOwner, domain string, 
 	return &h
 }
 
-// updateSharedName replaces the virtual hosts of an exact name after one of its buckets has become empty or ceased to be.
-func (l *Linker) updateSharedName(b *bucket) bool {
-	t, name := &l.topology, b.pattern.value
-	hasRoutes := t.sharing.lasting[name]
-	for _, tls := range []bool{false, true} {
+// covering returns the sections whose hostnames cover the name: those for HTTPS first, and narrower ones before wider ones.
+func (x *sharing) covering(name string) (sections []*ir.SectionFragment) {
+	for _, tls := range []bool{true, false} {
 		for pattern := range hostname.CoveringByLabel(name) {
-			s := t.sharing.sections[tls].named[sectionName{tls, pattern}]
-			hasRoutes = hasRoutes || s != nil && len(l.routes.sectionRoutes(s.Name, name)) > 0
-		}
-	}
-	for _, c := range t.sharing.configs {
-		if c.plan.hasPortDomain {
-			return false
-		}
-		owner := c.ownerOf(name)
-		if owner == nil {
-			continue
-		}
-		var old *hostPlan
-		if i := c.plan.position(name); i < len(c.plan.hosts) && c.plan.hosts[i].name() == name {
-			old = c.plan.hosts[i]
-			c.plan.remove(name)
-		}
-		if hasRoutes || owner.host.Domain == name {
-			c.plan.insert(l.planSharedHost(t, owner, name, l.sharedHost(t, c, name)))
-		}
-		if old != nil {
-			l.release(append(old.shared.sets(), old.set))
-		}
-	}
-	if len(b.fragments) == 0 {
-		l.routes.deleteBucket(b)
-	}
-	t.sharing.findHidden(name)
-	return true
-}
-
-// release undoes topology.keep for the sets, and drops those that are no longer used.
-func (l *Linker) release(sets []*routeSet) {
-	t := &l.topology
-	for _, s := range sets {
-		t.uses[s]--
-		if t.uses[s] > 0 {
-			continue
-		}
-		l.dropSet(s)
-		name := s.host.SNI
-		t.setsOfName[name] = slices.DeleteFunc(t.setsOfName[name], func(other *routeSet) bool { return other == s })
-		if len(t.setsOfName[name]) == 0 {
-			delete(t.setsOfName, name)
-		}
-	}
-}
-
-// finishSharing records the filter chains of a default listener, and the names that they keep from the sections.
-func (p *httpPlan) finishSharing() {
-	x := p.topology.sharing
-	if !p.topology.shares(p.listener) || p.listener.UDP {
-		return
-	}
-	own := &sharedListener{hosts: p.index, chains: map[string]*ir.FilterChain{}}
-	for _, c := range p.out.Chains {
-		isClearSide := p.listener.TLS && c.HTTP != nil && c.TLS == nil
-		if !isClearSide {
-			own.chains[cmp.Or(cmp.Or(c.Match.ServerNames...), "*")] = c
-		}
-	}
-	x.listeners[p.listener.TLS] = own
-	for _, name := range x.names.Covered("*") {
-		x.findHidden(name)
-	}
-}
-
-// findHidden records whether another object takes the requests for the name.
-func (x *sharing) findHidden(name string) {
-	for tls, listener := range x.listeners {
-		var by ir.Origin
-		chain := hostname.Lookup(listener.chains, name)
-		switch {
-		case chain != nil && chain.TCP != nil:
-			by = chain.Origins[len(chain.Origins)-1]
-		case chain != nil && x.configs[chain.HTTP.RouteConfig].ownerOf(name) != nil:
-		default:
-			if h := narrowest(listener.hosts, name); h != nil && h.Origin != nil {
-				by = h.Origin.Ref
-			}
-		}
-		if by != (ir.Origin{}) {
-			x.hidden[sectionName{tls, name}] = by
-		}
-	}
-}
-
-// sharingProblems returns the diagnostics and refusals for the routes of sections on the default listeners.
-func (l *Linker) sharingProblems() (diagnostics []snapshot.Diagnostic, refused []RouteRefusal) {
-	x := l.topology.sharing
-	if x == nil {
-		return nil, nil
-	}
-	for _, p := range l.topology.plans {
-		for _, h := range p.hosts {
-			if h.shared != nil && h.shared.merged != nil {
-				diagnostics = append(diagnostics, h.shared.merged.diagnostics...)
-				refused = append(refused, h.shared.merged.refused...)
+			if s := x.sections[tls].named[sectionName{tls, pattern}]; s != nil {
+				sections = append(sections, s)
 			}
 		}
 	}
-	for at, by := range x.hidden {
-		s := x.sections[at.tls].owner(at.hostname, at.tls)
-		if s == nil || isClosed(s) { // A closed section has its own diagnostic.
-			continue
-		}
-		for f := range l.routes.sectionRoutes(s.Name, at.hostname) {
-			message := fmt.Sprintf("%s takes the requests for %q on port %d, so the route is not served there", by, at.hostname, s.Port)
-			diagnostics = appendDiagnostic(diagnostics, f, snapshot.Warning, codeHiddenName, "spec.hostnames", message, codeHiddenName.Cure)
-			refused = append(refused, RouteRefusal{Section: s, Object: f.Origin, Why: message, Shadowed: true})
-		}
-	}
-	// A route can have several reasons on one section, and its status must not depend on the order of a map.
-	slices.SortStableFunc(refused, func(a, b RouteRefusal) int { return cmp.Compare(a.Why, b.Why) })
-	return diagnostics, refused
+	return sections
 }
 
 // isClosed reports whether the routes of a section on a default listener respond with 503.

@@ -37,6 +37,8 @@ func unreachableHelp(o *snapshot.Object, u *usage, c cause, r *ir.Route) string 
 		return "make sure that a Host for " + c.domain + " selects the route, and that it does not only redirect or reject requests"
 	case c.reason == NotAttached:
 		return "change the route's host, or create a Host for it"
+	case o.Group == gw.GroupName && c.by.GroupKind() == ingress.Kind && c.by.Namespace == o.Namespace:
+		return "to move the path, remove it from the Ingress once this route is accepted"
 	case isLoneCanary: // With a higher precedence, it would get all requests.
 		return "to split requests by weight, give this Mapping the same hostname, match and precedence as its main Mapping"
 	case isMapping && c.by.GroupKind() == v3alpha1.KindMapping:
