@@ -217,6 +217,30 @@ func TestRuleForHTTPSIsNotRedirectedBehindAProxyThatEndsTLS(t *testing.T) {
 	}
 }
 
+func TestHTTP3ServesBothAPIs(t *testing.T) {
+	t.Parallel()
+	defaults := "---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: chancery-defaults, namespace: default}, data: {client.yaml: 'http3: true'}}\n"
+	for title, hasTLS := range map[string]bool{"the Ingress's certificate": true, "the Gateway's certificate": false} {
+		t.Run(title, func(t *testing.T) {
+			t.Parallel()
+			r := compileShared(t, defaults+sharingGateway("*.example.com")+sharedIngress("web", "a.example.com", "/", hasTLS)+
+				sharedRoute("api", toMainHTTPS, "a.example.com", "/api"))
+			// The simulator has only TCP, so it gets the filter chains for QUIC on such a listener.
+			quic := r.Program.Listeners[slices.IndexFunc(r.Program.Listeners, func(l *ir.Listener) bool { return l.UDP })]
+			overTCP := &ir.Listener{Name: quic.Name, Port: quic.Port, TLSInspector: true}
+			for _, chain := range quic.Chains {
+				chain = new(*chain)
+				chain.Match.Transport = "tls"
+				overTCP.Chains = append(overTCP.Chains, chain)
+			}
+			program := *r.Program
+			program.Listeners = []*ir.Listener{overTCP}
+			simtest.Expect(t, &program, "GET https://a.example.com:8443/", simtest.From("Ingress/app/web"))
+			simtest.Expect(t, &program, "GET https://a.example.com:8443/api", simtest.From("HTTPRoute/app/api"))
+		})
+	}
+}
+
 func TestRouteBehindATCPMappingIsReported(t *testing.T) {
 	t.Parallel()
 	stream := "---\n{apiVersion: getambassador.io/v3alpha1, kind: TCPMapping, metadata: {name: db, namespace: app}, " +

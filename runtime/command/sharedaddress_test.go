@@ -2,6 +2,8 @@ package command
 
 import (
 	"fmt"
+	"maps"
+	"strings"
 	"testing"
 )
 
@@ -49,6 +51,21 @@ func TestReviewRejectsTheEndOfASharedAddress(t *testing.T) {
 		{name: "with the last Ingress", script: remove + "; rm base/ingress.yaml", unwanted: none},
 		{name: "deleted Ingress", script: "rm base/ingress.yaml", unwanted: none},
 		{name: "deleted Gateway", script: "rm base/gateway.yaml base/route.yaml", args: "--fail-on errors base", unwanted: none},
+	})
+}
+
+func TestReviewComparesTheGuardsOfBothAPIs(t *testing.T) {
+	public := strings.ReplaceAll(sharedIngress("shop", "shop.test", "/admin"), "name: web", "name: admin")
+	const policy = "annotations: {chancery.dev/route-policies: office}"
+	guarded := fileTexts{"base/admin.yaml": strings.Replace(public, "namespace: shop", "namespace: shop, "+policy, 1)}
+	unguardedRoute := fileTexts{"base/route.yaml": strings.Replace(sharedShop["base/route.yaml"], ", "+policy, "", 1)}
+	maps.Copy(unguardedRoute, guarded)
+	passed, widens := []string{"Passed"}, []string{"access widens"}
+	runReviews(t, sharedShop, []reviewCase{
+		{name: "faithful move", base: guarded, script: "rm base/admin.yaml", want: passed},
+		{name: "move without the guard", base: unguardedRoute, script: "rm base/admin.yaml", exit: exitErrors, want: widens},
+		{name: "faithful rollback", change: guarded, want: passed},
+		{name: "rollback without the guard", change: fileTexts{"base/admin.yaml": public}, exit: exitErrors, want: widens},
 	})
 }
 

@@ -95,6 +95,8 @@ func indirectCause(change plan.Change, added snapshot.Ref) string {
 		return "the policy replaces a lower ceiling"
 	case is("Gateway", "ipAllow", "RoutePolicy"):
 		return "a tenant's listener inherits the guard of the added Gateway"
+	case is("GatewayClass", "ipAllow", "RoutePolicy"):
+		return "Ingresses inherit the guard of a Gateway of the added class"
 	case is("ConfigMap", "accessLog.level", "RoutePolicy"):
 		return "routeLevels puts the level into effect"
 	case is("Module", "globalRateLimit", "Mapping"):
