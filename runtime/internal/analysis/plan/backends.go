@@ -107,11 +107,13 @@ func (s Setting) FieldWithoutBackend() string {
 }
 
 // fieldsPerBackend returns the fields that have the name of a backend, without that name.
-func fieldsPerBackend(settings []Setting) textSet {
+func fieldsPerBackend(descriptions ...[]Setting) textSet {
 	fields := textSet{}
-	for _, s := range settings {
-		if field := s.FieldWithoutBackend(); field != s.Field {
-			fields.add(field)
+	for _, settings := range descriptions {
+		for _, s := range settings {
+			if field := s.FieldWithoutBackend(); field != s.Field {
+				fields.add(field)
+			}
 		}
 	}
 	return fields

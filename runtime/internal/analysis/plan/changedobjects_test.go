@@ -3,6 +3,8 @@ package plan
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -47,7 +49,7 @@ func applied(t *testing.T, s *snapshot.Snapshot, manifests, removed string) *sna
 	return s.Derive(put, remove, nil)
 }
 
-func TestCompareKeptVisitsOnlyTheRoutesThatCanDiffer(t *testing.T) {
+func TestFollowerVisitsOnlyTheRoutesThatCanDiffer(t *testing.T) {
 	t.Parallel()
 	route := func(name, hosts, rule string) string {
 		return objecttest.Manifest("HTTPRoute", "default/"+name, "parentRefs: [{name: g, sectionName: http}], hostnames: ["+hosts+"], rules: [{"+rule+"}]")
@@ -73,8 +75,8 @@ func TestCompareKeptVisitsOnlyTheRoutesThatCanDiffer(t *testing.T) {
 		edit, removed    string
 		visited, changes int
 	}{
-		"a new host":           {edit: route("new", "new.test", web), visited: 2},
-		"a removed host":       {removed: route("own0", "h0.test", web), visited: 2},
+		"a new host":           {edit: route("new", "new.test", web), visited: 3},
+		"a removed host":       {removed: route("own0", "h0.test", web), visited: 3},
 		"a timeout":            {edit: route("own0", "h0.test", web+slow), visited: 4, changes: 1},
 		"one path of a host":   {edit: route("path0", "shared.test", "matches: [{path: {value: /new}}], "+web), visited: 4, changes: 1},
 		"a further host":       {edit: route("own0", "h0.test, other.test", web), visited: 5, changes: 1},
@@ -91,14 +93,43 @@ func TestCompareKeptVisitsOnlyTheRoutesThatCanDiffer(t *testing.T) {
 			compiler := newRunningCompiler(t)
 			old := compiler.compile(t, before)
 			warm := newComparer(old, compiler.compile(t, after))
+			warm.oldRoutes = Follow(old).routes
 			changes := warm.compare()
-			testenv.Equal(t, "visited routes", warm.visited, c.visited)
+			testenv.Equal(t, "visited routes", len(warm.oldPlacements)+len(warm.placements), c.visited)
 			testenv.Equal(t, "changes", len(changes), c.changes)
 
 			// Another compiler shares no node with the first, so no route is skipped.
 			got, _ := json.Marshal(changes) // A Change has only plain fields.
-			want, _ := json.Marshal(CompareKept(old, newRunningCompiler(t).compile(t, after)))
+			want, _ := json.Marshal(Follow(old).Next(newRunningCompiler(t).compile(t, after), true).Settings)
 			testenv.Equal(t, "result", string(got), string(want))
 		})
 	}
+}
+
+func TestFollowerKeepsTheStateOfANewOne(t *testing.T) {
+	t.Parallel()
+	route := func(name, hosts, path string) string {
+		return objecttest.Manifest("HTTPRoute", "default/"+name, "parentRefs: [{name: g}], hostnames: ["+hosts+"], rules: ["+
+			"{matches: [{path: {value: /same}}], backendRefs: [{name: web, port: 80}]}, {matches: [{path: {value: "+path+"}}], backendRefs: [{name: web, port: 80}]}]")
+	}
+	mapping := objecttest.Manifest("Mapping", "default/m", "hostname: '*', prefix: /m/, service: web")
+	host := objecttest.Manifest("Host", "default/new", "hostname: new.test, requestPolicy: {insecure: {action: Route}}")
+	auth := objecttest.Manifest("AuthService", "default/auth", "auth_service: auth.test")
+	compiler := newRunningCompiler(t)
+	objects := applied(t, snapshot.Empty(), samplePlatform+route("a", "a.test", "/"), "")
+	f := Follow(compiler.compile(t, objects))
+	for i, step := range []struct{ edit, removed string }{
+		{edit: route("all", "", "/all")}, {edit: route("b", "b.test, a.test", "/b")}, {edit: mapping}, {edit: host}, {edit: auth},
+		{edit: route("b", "b.test", "/c")}, {removed: auth}, {edit: route("all", "'*.test'", "/all")}, {removed: host},
+		{edit: samplePolicy("HTTPRoute", "a", "apiKey: {secretRef: {name: missing}}")}, {removed: route("a", "", "/")}, {removed: mapping},
+	} {
+		objects = applied(t, objects, step.edit, step.removed)
+		r := compiler.compile(t, objects)
+		f.Next(r, false)
+		fresh := Follow(r)
+		if !reflect.DeepEqual(f.routes, fresh.routes) || !maps.Equal(f.publicObjects, fresh.publicObjects) {
+			t.Fatalf("after step %d: got %v and %v, want %v and %v", i, f.routes, f.publicObjects, fresh.routes, fresh.publicObjects)
+		}
+	}
+	testenv.Equal(t, "closed routes", len(f.beforeClosing), 0)
 }

@@ -67,10 +67,6 @@ func CompareAdopted(old, now *translators.Result, oldControllers, nowControllers
 	return c.compare()
 }
 
-// CompareKept is Compare for only the routes that both results have. It searches for no request and skips unchanged objects, so a
-// gateway can afford it.
-func CompareKept(old, now *translators.Result) []Change { return newComparer(old, now).compare() }
-
 // SameSettings returns a function that reports whether a route of old and a route of now have equal settings, whatever their sources are.
 func SameSettings(old, now *translators.Result) func(was, is *ir.Route) bool {
 	before, after := New(old), New(now)
@@ -79,7 +75,9 @@ func SameSettings(old, now *translators.Result) func(was, is *ir.Route) bool {
 
 func (c *comparer) compare() []Change {
 	c.compareRoutes()
-	c.compareListeners()
+	if !c.onlyRoutes {
+		c.compareListeners()
+	}
 	c.compareOwnerlessPatches()
 	changes := make([]Change, 0, len(c.groups))
 	for _, g := range c.groups {
@@ -211,7 +209,11 @@ func (c *comparer) group(key changeKey, change Change) *changeGroup {
 // groupsOf returns the groups of the differences between two descriptions.
 func (c *comparer) groupsOf(differences []difference, isAboutListener bool) (groups []*changeGroup) {
 	for _, d := range differences {
-		source, isOld := d.source()
+		var source Source
+		var isOld bool
+		if c.followsRequests { // A Follower joins the equal edits of all rules and objects.
+			source, isOld = d.source()
+		}
 		if source.isImplied && !d.isBetweenObjects && c.isUnedited(source.Object) {
 			source = Source{By: source.By}
 			isOld = isOld && source.By != ""

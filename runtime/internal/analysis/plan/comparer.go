@@ -17,12 +17,15 @@ type comparer struct {
 	// changedSecrets and changedClusters have the names that both programs have with different content.
 	changedSecrets, changedClusters textSet
 
-	followsRequests bool
+	// followsRequests is set for a review, and unset for a Follower. onlyRoutes omits the settings of listeners.
+	followsRequests, onlyRoutes bool
 	// patchesOfHosts caches the differences between two virtual hosts.
 	patchesOfHosts map[[2]hostKey][]difference
 
-	// visited counts the placements of both programs that were paired, for tests.
-	visited int
+	// oldRoutes is set for a Follower.
+	oldRoutes routeIndex
+	// oldPlacements and placements are all those of the objects that can differ.
+	oldPlacements, placements []*placement
 
 	groups      []*changeGroup
 	groupsByKey map[changeKey]*changeGroup
@@ -31,30 +34,36 @@ type comparer struct {
 func newComparer(old, now *translators.Result) *comparer {
 	c := &comparer{old: New(old), now: New(now), changedSecrets: textSet{}, changedClusters: textSet{}, groupsByKey: map[changeKey]*changeGroup{},
 		patchesOfHosts: map[[2]hostKey][]difference{}}
-	for _, secret := range c.now.program.Secrets {
-		if before := ir.Find(c.old.program.Secrets, secret.Name); before != nil && before != secret && !reflect.DeepEqual(before, secret) {
+	for before, secret := range ir.Changes(c.old.program.Secrets, c.now.program.Secrets) {
+		if before != nil && secret != nil && !reflect.DeepEqual(before, secret) {
 			c.changedSecrets.add(secret.Name)
 		}
 	}
+	for before, cluster := range ir.Changes(c.old.program.Clusters, c.now.program.Clusters) {
+		if before != nil && cluster != nil && clusterDiffers(before, cluster) {
+			c.changedClusters.add(cluster.Name)
+		}
+	}
+	if len(c.changedSecrets) == 0 {
+		return c
+	}
 	for _, cluster := range c.now.program.Clusters {
-		if before := c.old.cluster(cluster.Name); before != nil && c.clusterDiffers(before, cluster) {
+		if c.usesChangedSecret(cluster) && c.old.cluster(cluster.Name) != nil {
 			c.changedClusters.add(cluster.Name)
 		}
 	}
 	return c
 }
 
-func (c *comparer) clusterDiffers(old, now *ir.Cluster) bool {
+func (c *comparer) usesChangedSecret(now *ir.Cluster) bool {
 	if tls := now.TLS; tls != nil && (c.changedSecrets[tls.Certificate] || c.changedSecrets[tls.Validation]) {
 		return true
 	}
 	hasChangedValue := func(h ir.HeaderValue) bool { return c.changedSecrets[h.SecretRef.ID()] }
-	if slices.ContainsFunc(now.SecretHeaders, hasChangedValue) {
-		return true
-	}
-	if old == now {
-		return false
-	}
+	return slices.ContainsFunc(now.SecretHeaders, hasChangedValue)
+}
+
+func clusterDiffers(old, now *ir.Cluster) bool {
 	old = new(*old)
 	old.Origins = now.Origins // They list the routes that share the cluster.
 	return !reflect.DeepEqual(old, now)
@@ -91,7 +100,8 @@ func (c *comparer) usesChangedPart(r *ir.Route) bool {
 func (c *comparer) compareRoutes() {
 	objects := c.objectsToCompare()
 	oldPlacements, placements := placementsOf(c.old.program, objects), placementsOf(c.now.program, objects)
-	c.visited = len(oldPlacements) + len(placements)
+	c.oldPlacements = oldPlacements
+	c.placements = placements
 	moved := pairRoutes(oldPlacements, placements)
 	if c.followsRequests {
 		c.compareHandoffs(oldPlacements, placements, moved)
@@ -146,7 +156,7 @@ func (c *comparer) routeDifferences(old, now *placement, moved *movedObject) []d
 func (c *comparer) settingDifferences(old, now *ir.Route) []difference {
 	before, after := c.old.Route(old), c.now.Route(now)
 	// A setting names its backend only if the backends differ in it. Both sides must agree on that.
-	if perBackend := fieldsPerBackend(slices.Concat(before, after)); len(perBackend) > 0 {
+	if perBackend := fieldsPerBackend(before, after); len(perBackend) > 0 {
 		before = c.old.route(old, perBackend)
 		after = c.now.route(now, perBackend)
 	}
@@ -187,10 +197,7 @@ func (c *comparer) compareListeners() {
 		if oldListener == nil {
 			continue
 		}
-		oldChains := map[string]*ir.FilterChain{}
-		for _, chain := range oldListener.Chains {
-			oldChains[chain.Name] = chain
-		}
+		oldChains := chainsByName(oldListener)
 		withoutChains := *oldListener
 		withoutChains.Chains = l.Chains
 		mayDiffer := c.hasChangedParts() || c.hasPatches() || !reflect.DeepEqual(&withoutChains, l)

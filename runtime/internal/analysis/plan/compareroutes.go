@@ -41,14 +41,15 @@ type pairKey struct {
 	rule               uint32
 }
 
-func placementsOf(p *ir.Program, objects objectSet) (all []*placement) {
+// placementsOf includes every TCP filter chain. Those need no match, so pairing them costs little.
+func placementsOf(p *ir.Program, objects *selection) (all []*placement) {
 	isVisited := map[string]bool{}
 	for _, l := range p.Listeners {
 		for _, chain := range l.Chains {
 			switch {
 			case chain.TCP != nil:
 				all = append(all, streamPlacements(l, chain)...)
-			case chain.HTTP != nil && !isVisited[chain.HTTP.RouteConfig]:
+			case chain.HTTP != nil && objects.hasTable(chain.HTTP.RouteConfig) && !isVisited[chain.HTTP.RouteConfig]:
 				isVisited[chain.HTTP.RouteConfig] = true
 				all = append(all, httpPlacements(l, chain, ir.Find(p.RouteConfigs, chain.HTTP.RouteConfig), objects)...)
 			}
@@ -68,15 +69,15 @@ func streamPlacements(l *ir.Listener, chain *ir.FilterChain) (all []*placement) 
 	return all
 }
 
-func httpPlacements(l *ir.Listener, chain *ir.FilterChain, config *ir.RouteConfig, objects objectSet) (all []*placement) {
-	if config == nil || objects.isEmpty() {
+func httpPlacements(l *ir.Listener, chain *ir.FilterChain, config *ir.RouteConfig, objects *selection) (all []*placement) {
+	if config == nil {
 		return nil
 	}
 	showing := &Describer{ShowValues: true}
 	served := map[*ir.Route]*servedRoute{} // Each virtual host has the routes for all hosts.
 	for _, v := range config.VirtualHosts {
 		for _, r := range v.Routes {
-			if !objects.has(first(r.Origins)) || !isUsers(r) {
+			if !objects.hasRoute(r) || !isUsers(r) {
 				continue
 			}
 			if served[r] == nil {
@@ -198,7 +199,7 @@ func (c *comparer) compareReach(ref snapshot.Ref, o *movedObject) {
 		return
 	}
 	var source Source // If the object is unchanged, its Gateway, its Host or a policy is the cause.
-	if !c.isUnedited(ref) {
+	if c.followsRequests && !c.isUnedited(ref) {
 		source = c.now.located(Source{Object: ref})
 	}
 	record := func(d difference) {

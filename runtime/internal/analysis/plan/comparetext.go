@@ -242,6 +242,14 @@ func (c *Change) Summary() string {
 	return text
 }
 
+// Edit is Summary without the counts.
+func (c *Change) Edit() string {
+	if c.MayReject {
+		return c.edit() + "; " + RejectionMark
+	}
+	return c.edit()
+}
+
 func (c *Change) edit() string {
 	if c.Field == OtherField {
 		return OtherField + " change"

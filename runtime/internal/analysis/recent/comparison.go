@@ -26,6 +26,8 @@ type edit struct {
 	author     grid.Team
 	// about is the team that the name reveals. It differs from the author for a Tenant.
 	about grid.Team
+	// object is zero for a policy or translator that has none.
+	object snapshot.Ref
 }
 
 func (e edit) isByPlatform() bool { return e.author == grid.Team{} }
@@ -41,6 +43,9 @@ type comparison struct {
 	edits []edit
 	// changesRules is set if a policy or translator has another revision.
 	changesRules bool
+	// resources and step are the results of compareRoutes.
+	resources []string
+	step      plan.Step
 }
 
 // findEdits also compares revisions, because a policy or translator can go live long after its object has arrived.
@@ -64,11 +69,34 @@ func (c *comparison) findEdits() {
 	if len(c.edits) == 0 && c.old.policies.Digest != c.now.policies.Digest { // as after an edit of a bundle's data
 		c.edits = append(c.edits, edit{mark: changed, name: "the content of --policies"})
 	}
+	c.addExpiredExceptions()
 	// The platform's edits come first. The stable sort keeps an object's own mark ahead of that of its revision.
 	slices.SortStableFunc(c.edits, func(a, b edit) int {
 		return cmp.Or(strings.Compare(label(a.author), label(b.author)), strings.Compare(a.name, b.name))
 	})
 	c.edits = slices.CompactFunc(c.edits, func(a, b edit) bool { return a.name == b.name })
+}
+
+// hasExpired reports whether the old result depended on a time that has passed.
+func (c *comparison) hasExpired() bool {
+	expiry := c.old.result.Intermediate.Expiry
+	return !expiry.IsZero() && !c.now.at.Before(expiry)
+}
+
+// addExpiredExceptions counts an expiry as an edit of the platform.
+func (c *comparison) addExpiredExceptions() {
+	if !c.hasExpired() {
+		return
+	}
+	next := c.now.result.Intermediate.Expiry
+	for _, x := range c.now.exceptions {
+		wasActive := !x.Expiry.Before(c.old.result.Intermediate.Expiry)
+		// A compile can start before an expiry, and be published after it.
+		isActive := x.Expiry.After(c.now.at) || x.Expiry.Equal(next)
+		if ref := x.Object.Ref; wasActive && !isActive {
+			c.edits = append(c.edits, edit{mark: changed, name: ref.String() + " (expired)", object: ref, about: c.teamOf(ref.Namespace)})
+		}
+	}
 }
 
 func isEdit(change snapshot.Change) bool {
@@ -101,7 +129,7 @@ func isUnreadable(s *snapshot.Snapshot, ref snapshot.Ref) bool {
 }
 
 func (c *comparison) addObject(mark string, ref snapshot.Ref) {
-	e := edit{mark: mark, name: ref.String(), author: c.teamOf(ref.Namespace)}
+	e := edit{mark: mark, name: ref.String(), object: ref, author: c.teamOf(ref.Namespace)}
 	e.about = e.author
 	if ref.GroupKind() == tenancy.Kind {
 		e.about = grid.Team{Tenant: ref.Name}
@@ -192,8 +220,7 @@ func label(team grid.Team) string {
 // onlyTenant returns the Tenant that has made all edits, or "" if anything else can have caused the step.
 func (c *comparison) onlyTenant() string {
 	before := c.old.result.Intermediate
-	hasExpired := !before.Expiry.IsZero() && !c.now.at.Before(before.Expiry)
-	if len(c.edits) == 0 || hasExpired || !before.Grants.Equal(c.now.result.Intermediate.Grants) {
+	if len(c.edits) == 0 || c.hasExpired() || !before.Grants.Equal(c.now.result.Intermediate.Grants) {
 		return ""
 	}
 	author := c.edits[0].author
@@ -203,10 +230,24 @@ func (c *comparison) onlyTenant() string {
 	return author.Tenant
 }
 
+// cause is Platform also without an edit, as when a certificate expires.
+func (c *comparison) cause() string {
+	if len(c.edits) == 0 || c.edits[0].isByPlatform() {
+		return Platform
+	}
+	return Team
+}
+
+func (c *comparison) compareRoutes(f *plan.Follower) {
+	c.resources = changedResources(c.old.result.Resources, c.now.result.Resources)
+	withShared := c.cause() == Platform && len(c.resources) > 0
+	c.step = f.Next(c.now.result, withShared)
+}
+
 // describe returns false for a step without an effect, such as a new Service that no route uses, or the rotation of JWT keys.
 func (c *comparison) describe() (change Change, hasEffect bool) {
 	old, now := c.old.result, c.now.result
-	change = Change{Time: c.now.at, Cause: Team, Stopped: c.routes(c.stopped), Started: c.routes(c.started)}
+	change = Change{Time: c.now.at, Cause: c.cause(), Stopped: c.routes(c.stopped), Started: c.routes(c.started)}
 	change.LostHosts = c.newlyLostHosts()
 	drains := plan.Drains(old.Program, now.Program)
 	if c.changesRules { // Comparing patches visits them all, which a team's edit must not.
@@ -215,11 +256,13 @@ func (c *comparison) describe() (change Change, hasEffect bool) {
 	for _, drain := range drains {
 		change.Drains.add(Item{Text: drain.Place()})
 	}
-	resources := changedResources(old.Resources, now.Resources)
+	change.Guards = c.guards()
+	change.PublicHosts = c.publicHosts()
+	affectsAccess := len(change.Guards.First)+len(change.PublicHosts.First) > 0
 	affectsTraffic := len(c.stopped)+len(c.started)+len(change.Drains.First)+len(change.LostHosts.First) > 0
-	isEffectiveEdit := len(c.edits) > 0 && len(resources) > 0
+	isEffectiveEdit := len(c.edits) > 0 && len(c.resources) > 0
 	isEffectiveEdit = isEffectiveEdit || c.retargetsUsedService()
-	if !affectsTraffic && !isEffectiveEdit && !c.changesRules {
+	if !affectsTraffic && !affectsAccess && !isEffectiveEdit && !c.changesRules {
 		return change, false
 	}
 	teams := map[string]bool{}
@@ -230,11 +273,9 @@ func (c *comparison) describe() (change Change, hasEffect bool) {
 		}
 	}
 	change.Teams = slices.Sorted(maps.Keys(teams))
-	// Without an edit, the cause is unknown. An example is an exception that expires.
-	if len(c.edits) == 0 || c.edits[0].isByPlatform() {
-		change.Cause = Platform
-		change.Resources = resources
-		change.Settings = c.settings()
+	change.Settings = c.settings()
+	if change.Cause == Platform {
+		change.Resources = c.resources
 	}
 	return change, true
 }
@@ -248,10 +289,28 @@ func (c *comparison) routes(refs []snapshot.Ref) (routes Excerpt) {
 
 // settings formats the changed settings at once, because keeping them would keep both results in memory.
 func (c *comparison) settings() (lines Excerpt) {
-	changes := plan.CompareKept(c.old.result, c.now.result)
+	changes := c.step.Settings
+	if c.cause() == Team { // The status 500 of a route that has lost its Service would only repeat "stops".
+		isListed := map[snapshot.Ref]bool{}
+		for _, route := range slices.Concat(c.stopped, c.started) {
+			isListed[route] = true
+		}
+		changes = plan.Without(changes, isListed)
+	}
 	plan.NameTeams(changes, c.tenantOf)
+	var previous []snapshot.Ref
 	for _, setting := range changes {
-		lines.add(Item{Text: setting.Summary()})
+		var routes []snapshot.Ref
+		for _, route := range setting.Routes {
+			routes = append(routes, route.Object)
+		}
+		item := Item{Text: setting.Summary(), withoutCounts: shorten(setting.Edit())}
+		item.SameRoutes = len(routes) > maxItems && slices.Equal(routes, previous)
+		if !item.SameRoutes {
+			item.Routes = c.routes(routes).First
+		}
+		lines.add(item)
+		previous = routes
 	}
 	return lines
 }

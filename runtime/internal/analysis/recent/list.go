@@ -1,6 +1,7 @@
 package recent
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -9,10 +10,11 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
+	"github.com/chancery-gateway/chancery/runtime/report"
 )
 
-// These bound the texts of one change.
-const maxItems, maxItemLength = 5, 300
+// These bound the texts of one change. JSON and the diagnostics page have all items.
+const maxItems, maxItemLength, maxLoggedRoutes = 5, 300, 20
 
 // List holds the changes that a replica has seen since its start, the newest first.
 type List struct {
@@ -33,12 +35,15 @@ type Change struct {
 	Drains  Excerpt `json:"drains,omitzero"`
 	// LostHosts are the served hosts that their certificates no longer name.
 	LostHosts Excerpt `json:"lost_hosts,omitzero"`
-	// Only a change of the platform has Settings and Resources.
-	Settings  Excerpt  `json:"settings,omitzero"`
+	// PublicHosts had no public route before. The items of these three lists have Routes.
+	PublicHosts Excerpt `json:"public_hosts,omitzero"`
+	Guards      Excerpt `json:"guards,omitzero"`
+	Settings    Excerpt `json:"settings,omitzero"`
+	// Only a change of the platform has Resources.
 	Resources []string `json:"resources,omitempty"`
 }
 
-// Excerpt has the first items of a list, and counts the others.
+// Excerpt is a list. More counts the items that a pod of an earlier release has omitted.
 type Excerpt struct {
 	First []Item `json:"first"`
 	More  int    `json:"more,omitempty"`
@@ -46,38 +51,67 @@ type Excerpt struct {
 
 // Item is an object or an effect. Team is the owner of the object that Text names, or "" for the platform.
 type Item struct {
-	Text string `json:"text"`
-	Team string `json:"team,omitempty"`
+	Text   string `json:"text"`
+	Team   string `json:"team,omitempty"`
+	Routes []Item `json:"routes,omitempty"`
+	// SameRoutes stands for the Routes of the previous item. One RoutePolicy can change many settings of thousands of routes.
+	SameRoutes bool `json:"same_routes,omitempty"`
+
+	// withoutCounts is the Text of a setting for a tenant.
+	withoutCounts string
 }
 
 func (e *Excerpt) add(item Item) {
-	if len(e.First) == maxItems {
-		e.More++
-		return
-	}
-	item.Text = reportformat.SingleLine(item.Text)
-	if characters := []rune(item.Text); len(characters) > maxItemLength {
-		item.Text = string(characters[:maxItemLength]) + "…"
-	}
+	item.Text = shorten(item.Text)
 	e.First = append(e.First, item)
 }
 
-// String returns a text such as "HTTPRoute/shop/web, HTTPRoute/shop/api and 3 more".
-func (e Excerpt) String() string {
-	var texts []string
-	for _, item := range e.First {
-		texts = append(texts, item.Text)
+func shorten(text string) string {
+	text = reportformat.SingleLine(text)
+	if characters := []rune(text); len(characters) > maxItemLength {
+		return string(characters[:maxItemLength]) + "…"
 	}
-	if e.More > 0 {
-		return fmt.Sprintf("%s and %d more", strings.Join(texts, ", "), e.More)
-	}
-	return strings.Join(texts, ", ")
+	return text
 }
 
-// forTenant returns the items of the tenant and of the platform. It drops the count, which includes other teams.
+// String returns a text such as "HTTPRoute/shop/web, HTTPRoute/shop/api and 3 more".
+func (e Excerpt) String() string { return e.abridge(maxItems) }
+
+func (e Excerpt) abridge(most int) string {
+	var texts []string
+	for _, item := range e.First[:min(most, len(e.First))] {
+		texts = append(texts, item.Text)
+	}
+	switch more := e.More + len(e.First) - len(texts); {
+	case more == 0:
+		return strings.Join(texts, ", ")
+	case texts == nil:
+		return fmt.Sprint(more, " more")
+	default:
+		return fmt.Sprintf("%s and %d more", strings.Join(texts, ", "), more)
+	}
+}
+
+// forTenant returns the items of the tenant and of the platform.
 func (e Excerpt) forTenant(tenant string) Excerpt {
 	isForeign := func(item Item) bool { return item.Team != "" && item.Team != tenant }
 	return Excerpt{First: slices.DeleteFunc(slices.Clone(e.First), isForeign)}
+}
+
+// onRoutesOf returns the items that have a route of the tenant or of the platform, with only those routes.
+func (e Excerpt) onRoutesOf(tenant string) (own Excerpt) {
+	hasRoutes := false
+	for _, item := range e.First {
+		item.Text = cmp.Or(item.withoutCounts, item.Text)
+		if !item.SameRoutes {
+			item.Routes = Excerpt{First: item.Routes}.forTenant(tenant).First
+			hasRoutes = len(item.Routes) > 0
+		}
+		if hasRoutes {
+			own.First = append(own.First, item)
+		}
+	}
+	return own
 }
 
 // Authors returns a text such as "platform", "shop" or "platform and 12 teams".
@@ -105,26 +139,65 @@ func (c Change) Title() string {
 	return c.Objects.String()
 }
 
-// Effects returns one line for each kind of effect, and one for each setting.
-func (c Change) Effects() (lines []string) {
-	add := func(verb string, e Excerpt) {
+// Effect is one line of a change: a text, and the list that follows it.
+type Effect struct {
+	Text string
+	Excerpt
+	ListsRoutes bool
+}
+
+// Effects returns one line for each kind of effect, for each guard, and for each of the first settings.
+func (c Change) Effects(settings int) (lines []Effect) {
+	add := func(verb string, e Excerpt, listsRoutes bool) {
 		if len(e.First) > 0 {
-			lines = append(lines, verb+" "+e.String())
+			lines = append(lines, Effect{verb, e, listsRoutes})
 		}
 	}
-	add("the certificate no longer names", c.LostHosts)
-	add("stops", c.Stopped)
-	add("starts", c.Started)
-	for _, setting := range c.Settings.First {
-		lines = append(lines, setting.Text)
+	addEach := func(items []Item) {
+		for _, item := range items {
+			switch {
+			case item.SameRoutes:
+				lines = append(lines, Effect{Text: item.Text + ": the same routes"})
+			case item.Routes == nil: // a setting of listeners
+				lines = append(lines, Effect{Text: item.Text})
+			default:
+				add(item.Text+":", Excerpt{First: item.Routes}, true)
+			}
+		}
 	}
-	if c.Settings.More > 0 {
-		lines = append(lines, fmt.Sprintf("and %d more settings", c.Settings.More))
+	addEach(c.Guards.First)
+	add("new public hosts:", c.PublicHosts, false)
+	add("the certificate no longer names", c.LostHosts, false)
+	add("stops", c.Stopped, true)
+	add("starts", c.Started, true)
+	settings = min(settings, len(c.Settings.First))
+	addEach(c.Settings.First[:settings])
+	if more := c.Settings.More + len(c.Settings.First) - settings; more > 0 {
+		lines = append(lines, Effect{Text: "and " + report.Count(more, "more setting")})
 	}
 	if len(lines) == 0 && len(c.Resources) > 0 {
-		lines = append(lines, "changes "+strings.Join(c.Resources, ", "))
+		lines = append(lines, Effect{Text: "changes " + strings.Join(c.Resources, ", ")})
 	}
-	add("drains", c.Drains)
+	add("drains", c.Drains, false)
+	return lines
+}
+
+// Lines returns the texts of the effects, each with at most the given number of items. All lines together name at most 20 routes.
+func (c Change) Lines(items int) (lines []string) {
+	isNamed := map[string]bool{}
+	for _, effect := range c.Effects(maxItems) {
+		shown := 0
+		for _, item := range effect.First[:min(items, len(effect.First))] {
+			if effect.ListsRoutes && !isNamed[item.Text] {
+				if len(isNamed) == maxLoggedRoutes {
+					break
+				}
+				isNamed[item.Text] = true
+			}
+			shown++
+		}
+		lines = append(lines, strings.TrimSpace(effect.Text+" "+effect.abridge(shown)))
+	}
 	return lines
 }
 
@@ -150,6 +223,9 @@ func (l List) ForTenant(tenant string) List {
 		}
 		own := Change{Time: c.Time, Cause: c.Cause, Objects: c.Objects.forTenant(tenant), Stopped: c.Stopped.forTenant(tenant), Started: c.Started.forTenant(tenant)}
 		own.LostHosts = c.LostHosts.forTenant(tenant)
+		own.PublicHosts = c.PublicHosts.onRoutesOf(tenant)
+		own.Guards = c.Guards.onRoutesOf(tenant)
+		own.Settings = c.Settings.onRoutesOf(tenant)
 		if isAuthor {
 			own.Teams = []string{tenant}
 		}
@@ -202,7 +278,7 @@ func (l List) Write(out io.Writer) error {
 	}
 	for i, row := range slices.Collect(strings.Lines(table.String())) {
 		fmt.Fprint(out, row)
-		for _, effect := range changes[i].Effects() {
+		for _, effect := range changes[i].Lines(maxItems) {
 			fmt.Fprintf(out, "      %s\n", effect)
 		}
 	}

@@ -11,9 +11,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/certnames"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -51,6 +53,8 @@ type publication struct {
 	result   *translators.Result
 	policies *engine.Set
 	modules  map[string]string
+	// exceptions include the expired ones.
+	exceptions []*api.Exception
 }
 
 // History follows the publications of a gateway. It keeps only the newest result, and texts about the earlier ones.
@@ -68,6 +72,8 @@ type History struct {
 	stopCauses map[snapshot.Ref]string
 	list       List
 	losses     []certnames.Loss
+	follower   *plan.Follower
+	lostGuards []LostGuards
 }
 
 // New returns an empty history. Call Run to start it.
@@ -84,6 +90,7 @@ func (h *History) Add(input *snapshot.Snapshot, r *translators.Result) {
 	p := &publication{at: time.Now(), input: input, result: r, policies: &engine.Set{}}
 	if admitter := coverage.AdmitterOf(r); admitter != nil && admitter.Set() != nil {
 		p.policies = admitter.Set()
+		p.exceptions = admitter.Exceptions()
 	}
 	if h.options.Modules != nil {
 		p.modules = h.options.Modules.CompiledRevisions()
@@ -146,13 +153,16 @@ func (h *History) recordPending() {
 	affected := h.tracker.Update(now.result, now.result.Diagnostics)
 	stopped, started := h.updateServed(affected)
 	if old == nil {
+		h.follower = plan.Follow(now.result)
 		return
 	}
 	c := comparison{old: old, now: now, platformNamespaces: h.options.PlatformNamespaces, stopped: stopped, started: started}
 	h.losses = certnames.Update(h.losses, old.result, now.result, now.at)
 	c.losses = h.losses
 	c.findEdits()
+	c.compareRoutes(h.follower)
 	h.updateStopCauses(&c)
+	h.lostGuards = append(h.currentLostGuards(), c.lostGuards()...)
 	if change, hasEffect := c.describe(); hasEffect {
 		h.append(change)
 	}
@@ -212,7 +222,7 @@ func (h *History) updateStopCauses(c *comparison) {
 
 func (h *History) append(change Change) {
 	h.options.Log.Info("configuration changed", "by", change.Authors(), "objects", change.Objects.String(),
-		"effects", strings.Join(change.Effects(), " | "))
+		"effects", strings.Join(change.Lines(maxLoggedRoutes), " | "))
 	room := map[string]int{Platform: maxPlatformChanges, Team: maxTeamChanges}
 	var kept []Change
 	for _, c := range slices.Concat([]Change{change}, h.list.Changes) {

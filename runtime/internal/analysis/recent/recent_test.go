@@ -93,7 +93,7 @@ func (g *gateway) publish(manifests ...string) *translators.Result {
 // entries returns the list, with one line for each change.
 func (g *gateway) entries() (lines []string) {
 	for _, c := range g.List().Changes {
-		lines = append(lines, strings.Join(append([]string{c.Authors(), c.Title()}, c.Effects()...), " | "))
+		lines = append(lines, strings.Join(append([]string{c.Authors(), c.Title()}, c.Lines(5)...), " | "))
 	}
 	return lines
 }
@@ -106,6 +106,11 @@ func (g *gateway) stops() (causes []string) {
 	return causes
 }
 
+const (
+	allRoutes = "HTTPRoute/blog/web, HTTPRoute/shop/web, HTTPRoute/wiki/web"
+	newPath   = "matches.path: PathPrefix / -> PathPrefix /new on 1 route of 1 team; can reject requests: "
+)
+
 func TestChangeHasItsAuthorAndEffects(t *testing.T) {
 	t.Parallel()
 	const denyShop = `rego: "package chancery.route.names\ndeny contains \"reserved\" if \"shop.test\" in input.route.hosts"`
@@ -114,21 +119,21 @@ func TestChangeHasItsAuthorAndEffects(t *testing.T) {
 		entry string
 		stops []string
 	}{
-		"a team's path":      {[]string{route("shop", "g", "/new")}, "shop | ~ HTTPRoute/shop/web", nil},
+		"a team's path":      {[]string{route("shop", "g", "/new")}, "shop | ~ HTTPRoute/shop/web | " + newPath + "HTTPRoute/shop/web", nil},
 		"a team's Service":   {[]string{"!" + service("shop")}, "shop | - Service/shop/web | stops HTTPRoute/shop/web", []string{"shop team"}},
 		"a team's typo":      {[]string{route("shop", "typo", "/")}, "shop | ~ HTTPRoute/shop/web | stops HTTPRoute/shop/web", []string{"shop team"}},
 		"a deleted route":    {[]string{"!" + route("shop", "g", "/")}, "shop | - HTTPRoute/shop/web | stops HTTPRoute/shop/web", nil},
 		"a team sans Tenant": {[]string{"!" + service("wiki")}, "namespace wiki | - Service/wiki/web | stops HTTPRoute/wiki/web", []string{"wiki platform"}},
 		"two teams": {[]string{"!" + service("shop"), route("blog", "g", "/new")},
-			"blog and shop | ~ HTTPRoute/blog/web, - Service/shop/web | stops HTTPRoute/shop/web", []string{"shop platform"}},
+			"blog and shop | ~ HTTPRoute/blog/web, - Service/shop/web | stops HTTPRoute/shop/web | " + newPath + "HTTPRoute/blog/web", []string{"shop platform"}},
 		"a new team": {[]string{"{apiVersion: v1, kind: Namespace, metadata: {name: mail}}", service("mail"), route("mail", "g", "/")},
-			"namespace mail | + HTTPRoute/mail/web, + Service/mail/web | starts HTTPRoute/mail/web", nil},
+			"namespace mail | + HTTPRoute/mail/web, + Service/mail/web | new public hosts: mail.test | starts HTTPRoute/mail/web", nil},
 		"an address list": {[]string{onGateway("ipAllow: [192.0.2.0/24]")},
-			"platform | + RoutePolicy/edge/all | ipAllow: (unset) -> 192.0.2.0/24 on 3 routes of 3 teams; can reject requests", nil},
+			"platform | + RoutePolicy/edge/all | new guard ipAllow: " + allRoutes + " | ipAllow: (unset) -> 192.0.2.0/24 on 3 routes of 3 teams; can reject requests: " + allRoutes, nil},
 		"a credential": {[]string{onGateway("requestHeaders: {set: {x-key: open-sesame}}")},
-			"platform | + RoutePolicy/edge/all | requestHeaders.set.x-key: (unset) -> (hidden) on 3 routes of 3 teams", nil},
+			"platform | + RoutePolicy/edge/all | requestHeaders.set.x-key: (unset) -> (hidden) on 3 routes of 3 teams: " + allRoutes, nil},
 		"a Policy, whose victim is not edited": {[]string{objecttest.Manifest("Policy", "edge/names", denyShop)},
-			"platform | + Policy/edge/names | stops HTTPRoute/shop/web | listeners: port 8080 -> (unset) on 1 route of 1 team; can reject requests", []string{"shop platform"}},
+			"platform | + Policy/edge/names | stops HTTPRoute/shop/web | listeners: port 8080 -> (unset) on 1 route of 1 team; can reject requests: HTTPRoute/shop/web", []string{"shop platform"}},
 		"a Service's target port": {[]string{objecttest.Manifest("Service", "shop/web", "ports: [{port: 80, targetPort: 9}]")}, "shop | ~ Service/shop/web", nil},
 		"a Service's selector":    {[]string{objecttest.Manifest("Service", "shop/web", "ports: [{port: 80}], selector: {app: v2}")}, "shop | ~ Service/shop/web", nil},
 		"a Service's other field": {[]string{objecttest.Manifest("Service", "shop/web", "ports: [{port: 80}], sessionAffinity: None")}, "", nil},
@@ -184,7 +189,7 @@ func TestLostHostsAreListedOnceAndOnlyForTheirTenant(t *testing.T) {
 		t.Errorf("the tenant sees %q", got)
 	}
 	g.publish(route("shop", "g", "/new"))
-	if got := g.entries()[0]; got != "shop | ~ HTTPRoute/shop/web" || len(g.LostHosts()) != 2 {
+	if got := g.entries()[0]; got != "shop | ~ HTTPRoute/shop/web | "+newPath+"HTTPRoute/shop/web" || len(g.LostHosts()) != 2 {
 		t.Errorf("the next change is %q, with the losses %v", got, g.LostHosts())
 	}
 }
@@ -207,7 +212,7 @@ func TestStopKeepsItsCauseUntilTheRouteIsServed(t *testing.T) {
 		t.Errorf("after another change, the stops are %q", got)
 	}
 	g.publish(service("shop"))
-	if got := g.entries()[0]; g.stops() != nil || got != "shop | + Service/shop/web | starts HTTPRoute/shop/web" {
+	if got := g.entries()[0]; g.stops() != nil || got != "shop | + Service/shop/web | new public hosts: shop.test | starts HTTPRoute/shop/web" {
 		t.Errorf("the stops are %q after %q", g.stops(), got)
 	}
 }

@@ -1,0 +1,146 @@
+package recent
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
+	"github.com/chancery-gateway/chancery/runtime/report"
+	"github.com/chancery-gateway/chancery/snapshot"
+)
+
+// lostGuardsPeriod lets a new leader write the Event for an edit that was made during its election.
+const lostGuardsPeriod = 10 * time.Minute
+
+// LostGuards is the content of the Event for an object whose edit has removed guards.
+type LostGuards struct {
+	Time time.Time
+	// Object is the version after the edit, or the last one of a deleted object.
+	Object *snapshot.Object
+	// Message names only the routes of the object's team.
+	Message string
+}
+
+// LostGuards returns those of the last minutes.
+func (h *History) LostGuards() []LostGuards {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.recordPending()
+	return slices.Clone(h.currentLostGuards())
+}
+
+func (h *History) currentLostGuards() []LostGuards {
+	h.lostGuards = slices.DeleteFunc(h.lostGuards, func(l LostGuards) bool { return time.Since(l.Time) > lostGuardsPeriod })
+	return h.lostGuards
+}
+
+// routesByText groups routes by an effect or a host.
+type routesByText map[string][]snapshot.Ref
+
+// add takes an effect such as "lost guard jwt, now public".
+func (r routesByText) add(g plan.GuardChange) {
+	text := g.Change + " guard " + g.Guard
+	if g.BecomesPublic {
+		text += ", now public"
+	}
+	r[text] = append(r[text], g.Route)
+}
+
+func (r routesByText) routes(text string) []snapshot.Ref {
+	return slices.Compact(slices.SortedFunc(slices.Values(r[text]), snapshot.Ref.Compare))
+}
+
+// guards lists the lost guards first.
+func (c *comparison) guards() (lines Excerpt) {
+	for _, change := range []string{plan.LostGuard, plan.ChangedGuard, plan.NewGuard} {
+		if change == plan.ChangedGuard && len(c.edits) == 0 {
+			continue // The gateway has fetched an issuer's keys or URLs.
+		}
+		effects := routesByText{}
+		for _, g := range c.step.Guards {
+			if g.Change == change {
+				effects.add(g)
+			}
+		}
+		for _, text := range slices.Sorted(maps.Keys(effects)) {
+			lines.add(Item{Text: text, Routes: c.routes(effects.routes(text)).First})
+		}
+	}
+	return lines
+}
+
+func (c *comparison) publicHosts() (hosts Excerpt) {
+	for _, host := range slices.Sorted(maps.Keys(c.step.PublicHosts)) {
+		hosts.add(Item{Text: host, Routes: c.routes(routesByText(c.step.PublicHosts).routes(host)).First})
+	}
+	return hosts
+}
+
+func (c *comparison) lostGuards() (all []LostGuards) {
+	isEdited := map[snapshot.Ref]bool{}
+	for _, e := range c.edits {
+		isEdited[e.object] = true
+	}
+	byObject := map[*snapshot.Object]routesByText{}
+	for _, g := range c.step.Guards {
+		if g.Change != plan.LostGuard {
+			continue
+		}
+		o := c.object(c.causeOf(g, isEdited))
+		if byObject[o] == nil {
+			byObject[o] = routesByText{}
+		}
+		byObject[o].add(g)
+	}
+	delete(byObject, nil) // A translator can write a route without an object.
+	for o, effects := range byObject {
+		var lines []string
+		for _, text := range slices.Sorted(maps.Keys(effects)) {
+			lines = append(lines, text+": "+c.namesFor(o.Ref, effects.routes(text)))
+		}
+		all = append(all, LostGuards{Time: c.now.at, Object: o, Message: strings.Join(lines, "; ")})
+	}
+	return all
+}
+
+// causeOf returns the edited object that has removed a guard. If that is unknown, it returns the route.
+func (c *comparison) causeOf(g plan.GuardChange, isEdited map[snapshot.Ref]bool) snapshot.Ref {
+	if i := slices.IndexFunc(g.Causes, func(ref snapshot.Ref) bool { return isEdited[ref] }); i >= 0 {
+		return g.Causes[i]
+	}
+	// A guard does not record a Policy that has added it, or the label by which a selector has found the route.
+	if len(c.edits) == 1 && c.object(c.edits[0].object) != nil {
+		return c.edits[0].object
+	}
+	return g.Route
+}
+
+// object returns the object that users see in the cluster, or nil.
+func (c *comparison) object(ref snapshot.Ref) *snapshot.Object {
+	for _, input := range []*snapshot.Snapshot{c.now.input, c.old.input} {
+		if o := input.Get(ref.GroupKind(), ref.Namespace, ref.Name); o != nil {
+			return o.Root()
+		}
+	}
+	return nil
+}
+
+// namesFor names the routes of an object's team, and counts the others. The Event of a cluster-scoped object is in the namespace
+// "default", whose readers are unknown.
+func (c *comparison) namesFor(object snapshot.Ref, routes []snapshot.Ref) string {
+	isForeign := func(route snapshot.Ref) bool {
+		return object.Namespace == "" || c.teamOf(route.Namespace) != c.teamOf(object.Namespace)
+	}
+	own := slices.DeleteFunc(slices.Clone(routes), isForeign)
+	others := report.Count(len(routes)-len(own), "route") + " of other teams"
+	switch len(own) {
+	case 0:
+		return others
+	case len(routes):
+		return c.routes(own).String()
+	}
+	return fmt.Sprintf("%s, and %s", c.routes(own), others)
+}
