@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -95,7 +96,7 @@ func eventName(e *unstructured.Unstructured) string {
 
 // renewEvent keeps one Event for an object and a message. It creates the Event, or else updates its time, which delays its expiry.
 func renewEvent(ctx context.Context, client dynamic.Interface, e *unstructured.Unstructured) error {
-	e.SetName(eventName(e))
+	e.SetName(cmp.Or(e.GetName(), eventName(e)))
 	events := client.Resource(eventResource).Namespace(e.GetNamespace())
 	if _, err := events.Create(ctx, e, metav1.CreateOptions{}); !apierrors.IsAlreadyExists(err) {
 		return err

@@ -3,7 +3,10 @@ package status
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"time"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/certnames"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
@@ -24,6 +27,9 @@ const (
 	incidentRate = 50
 )
 
+// never is the time of an Event that is not renewed.
+var never = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
+
 // incidentNotices has the reason and the advice for each kind of incident that no condition shows.
 var incidentNotices = map[string]notice{
 	serving.IncidentEndpoints:   {"NoEndpoints", " (check the Service's selector and ports, and whether its pods are ready)"},
@@ -37,6 +43,9 @@ type routeIncident struct {
 	object          snapshot.Ref
 	apiVersion, uid string
 	notice
+	// at and generation are set for a lost guard, whose subject is the edited object.
+	at         time.Time
+	generation int64
 }
 
 // incidentSchedule follows the causes. It has its own tracker, because the writer's is locked by each status.
@@ -77,11 +86,11 @@ func (s *incidentSchedule) update(o *Observation, now time.Time) {
 		n.message = incident.Message + n.message
 		for _, ref := range incident.Routes {
 			written := routes[ref].Root()
-			x := routeIncident{written.Ref, written.APIVersion, written.UID, n}
+			x := routeIncident{object: written.Ref, apiVersion: written.APIVersion, uid: written.UID, notice: n}
 			due[x] = cmp.Or(s.due[x], now.Add(incidentDelay))
 		}
 	}
-	for _, x := range ignoredAnnotations(o) {
+	for _, x := range append(ignoredAnnotations(o), lostGuards(o)...) {
 		due[x] = cmp.Or(s.due[x], now)
 	}
 	s.due, s.observed, s.newest = due, o, newest
@@ -99,10 +108,37 @@ func ignoredAnnotations(o *Observation) (all []routeIncident) {
 		}
 		if parent := o.Result.Snapshot.Get(d.Related.GroupKind(), d.Related.Namespace, d.Related.Name); parent != nil {
 			n := notice{reasonIgnoredAnnotation, d.Object.String() + ": " + serving.Sentence(d)}
-			all = append(all, routeIncident{parent.Ref, parent.APIVersion, parent.UID, n})
+			all = append(all, routeIncident{object: parent.Ref, apiVersion: parent.APIVersion, uid: parent.UID, notice: n})
 		}
 	}
 	return all
+}
+
+const reasonGuardRemoved = "GuardRemoved"
+
+// lostGuards returns the Events of the edits that have removed a guard.
+func lostGuards(o *Observation) (all []routeIncident) {
+	if o.LostGuards == nil {
+		return nil
+	}
+	for _, lost := range o.LostGuards() {
+		edited := lost.Object
+		all = append(all, routeIncident{object: edited.Ref, apiVersion: edited.APIVersion, uid: edited.UID,
+			notice: notice{reasonGuardRemoved, lost.Message}, at: lost.Time, generation: edited.Generation})
+	}
+	return all
+}
+
+// incidentEvent gives the Event of an edit that edit's time. Its name is the same on all replicas, and differs for a later edit.
+func (w *Writer) incidentEvent(o *unstructured.Unstructured, x routeIncident) *unstructured.Unstructured {
+	e := w.newEvent(o, x.notice)
+	if !x.at.IsZero() {
+		e.SetName(fmt.Sprint(eventName(e), ".", x.generation))
+		at := x.at.UTC().Format(time.RFC3339)
+		e.Object["firstTimestamp"] = at
+		e.Object["lastTimestamp"] = at
+	}
+	return e
 }
 
 // announceIncidents creates and renews the Events of routes until ctx ends.
@@ -134,9 +170,12 @@ func (w *Writer) writeIncidents(ctx context.Context, s *incidentSchedule, now, d
 			continue
 		}
 		o := involvedObject(x.object, x.apiVersion, x.uid)
-		err := renewEvent(ctx, w.incidentClient, w.newEvent(o, x.notice))
+		err := renewEvent(ctx, w.incidentClient, w.incidentEvent(o, x))
 		if err == nil {
 			s.due[x] = now.Add(eventRenewal)
+		}
+		if err == nil && !x.at.IsZero() { // An edit happens once.
+			s.due[x] = never
 		}
 		w.logEventError(ctx, o, err)
 	}
@@ -144,7 +183,7 @@ func (w *Writer) writeIncidents(ctx context.Context, s *incidentSchedule, now, d
 
 // needsIncident reports whether this installation reports on the object, and has no other Event for the cause.
 func (w *Writer) needsIncident(x routeIncident) bool {
-	if x.reason == reasonIgnoredAnnotation {
+	if x.reason == reasonIgnoredAnnotation || x.reason == reasonGuardRemoved {
 		return true
 	}
 	w.mu.Lock()

@@ -8,11 +8,14 @@ import (
 	"testing"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic/fake"
 	clienttesting "k8s.io/client-go/testing"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/certnames"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/recent"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
@@ -105,6 +108,43 @@ func TestLostHostHasAnEventWhileItIsReported(t *testing.T) {
 	schedule.update(&o, time.Unix(3600, 0))
 	if len(schedule.due) != 0 {
 		t.Errorf("after an hour, the Events are %v", schedule.due)
+	}
+}
+
+func TestLostGuardHasOneEventAcrossLeaders(t *testing.T) {
+	t.Parallel()
+	o := newObserver(t, platform...).observe()
+	edit := func(generation int64) recent.LostGuards {
+		policy := &snapshot.Object{Ref: snapshot.Ref{Kind: "RoutePolicy", Namespace: "shop", Name: "login"}, UID: "u", Generation: generation}
+		return recent.LostGuards{Time: time.Unix(generation, 0), Object: policy, Message: "lost guard jwt"}
+	}
+	edits := []recent.LostGuards{edit(2)}
+	o.LostGuards = func() []recent.LostGuards { return edits }
+	w := newDeriver().refreshed(o)
+	client := fake.NewSimpleDynamicClientWithCustomListKinds(runtime.NewScheme(), map[schema.GroupVersionResource]string{eventResource: "EventList"})
+	w.incidentClient = client
+	lead := func() (events int) {
+		var schedule incidentSchedule
+		now := time.Unix(60, 0)
+		schedule.update(w.latest.Load(), now)
+		w.writeIncidents(t.Context(), &schedule, now, time.Now().Add(time.Hour))
+		client.ClearActions()
+		w.writeIncidents(t.Context(), &schedule, now.Add(2*eventRenewal), time.Now().Add(time.Hour))
+		if len(client.Actions()) > 0 {
+			t.Errorf("the Event is renewed: %v", client.Actions())
+		}
+		list, err := client.Resource(eventResource).Namespace("shop").List(t.Context(), metav1.ListOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return len(list.Items)
+	}
+	if first, second := lead(), lead(); first != 1 || second != 1 {
+		t.Errorf("the first leader leaves %d Events, and the second %d", first, second)
+	}
+	edits = append(edits, edit(4))
+	if events := lead(); events != 2 {
+		t.Errorf("two edits have %d Events", events)
 	}
 }
 

@@ -26,6 +26,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/certnames"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/recent"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -158,6 +159,8 @@ type Observation struct {
 	Newest func() *snapshot.Snapshot
 	// LostHosts, which may be nil, returns the served hosts that their certificates no longer name.
 	LostHosts func() []certnames.Loss
+	// LostGuards, which may be nil, returns the recent edits that have removed a guard.
+	LostGuards func() []recent.LostGuards
 	// Policies are the active policies, or nil.
 	Policies *engine.Set
 	// LiveDigests are the digests of the live Wasm modules, by Translator.

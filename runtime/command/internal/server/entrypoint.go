@@ -86,8 +86,9 @@ func (srv *process) entrypoint(ctx context.Context, ready func(gateway.Addresses
 		source.OnStatusChange(writer.StatusChanged)
 		g.Observe = func(o gateway.Observation) {
 			writer.Observe(state.Observation{Snapshot: o.Result.Snapshot, Findings: o.Findings, Statuses: o.Result.Statuses, Answered: o.Answered, Program: o.Result.Program,
-				ConnectedPools: o.ConnectedPools, Newest: o.Newest, LostHosts: o.LostHosts, Policies: srv.activeSet(),
-				Result: o.Result, Outdated: srv.modules.Outdated(), LiveDigests: srv.modules.LiveDigests(), CustomKinds: srv.customKinds(source)})
+				ConnectedPools: o.ConnectedPools, Newest: o.Newest, LostHosts: o.LostHosts, LostGuards: o.LostGuards,
+				Policies: srv.activeSet(), Result: o.Result,
+				Outdated: srv.modules.Outdated(), LiveDigests: srv.modules.LiveDigests(), CustomKinds: srv.customKinds(source)})
 		}
 		writing, end := context.WithCancel(context.WithoutCancel(ctx))
 		ended := make(chan error, 1)
