@@ -474,6 +474,6 @@ func TestValuesOfReleaseAreReadFromGeneratorAndWith(t *testing.T) {
 func TestMappingOnDefaultListenersIsNotReportedAsUnserved(t *testing.T) {
 	quiet(t)
 	mapping := yamlObject(emissaryV3, "Mapping", "name: m", "spec: {hostname: m.test, prefix: /, service: web}")
-	expectCommand(t, mapping, "check -", 0, "Mappings are not served unless the default listeners are open")
+	expectCommand(t, mapping, "check -", 0, "Mappings are not served while there is no Ingress", "create a Listener and a Host")
 	expectCommand(t, mapping+ingressTo("a", "web", "number: 80"), "check -", 0, "on the default listeners, every hostname is served")
 }

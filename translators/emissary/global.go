@@ -222,9 +222,11 @@ func (l *translation) reportNoHost(effect, help string) {
 	case l.f.options.DefaultListeners && l.hasIngress():
 		l.report(snapshot.Info, codeHostDefault, "", "there is no Host: on the default listeners, "+effect, help)
 	default:
-		// hasIngress does not see the Ingresses of tenants.
-		const message = "no Listener or Host exists, so Mappings are not served unless the default listeners are open"
-		l.report(snapshot.Info, codeHostDefault, "", message, "create both, or add their files to the input")
+		message := "no Listener or Host exists, so Mappings are not served"
+		if l.f.options.DefaultListeners { // hasIngress does not see the Ingresses of tenants.
+			message += " while there is no Ingress"
+		}
+		l.report(snapshot.Info, codeHostDefault, "", message, "create a Listener and a Host, or add their files to the input")
 	}
 }
 

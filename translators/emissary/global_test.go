@@ -51,7 +51,7 @@ func TestNoteAboutMissingHosts(t *testing.T) {
 	}{
 		{"unreadable Listener", "", true, "there is no Host: " + clearText},
 		{"default listeners", documents(mapping, ingress), false, "there is no Host: on the default listeners, " + clearText},
-		{"no Ingress", mapping, false, "no Listener or Host exists, so Mappings are not served unless the default listeners are open"},
+		{"no Ingress", mapping, false, "no Listener or Host exists, so Mappings are not served while there is no Ingress"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
