@@ -3,9 +3,11 @@ package modules
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/wasm"
 	"github.com/chancery-gateway/chancery/wasm/source"
 )
 
@@ -46,6 +48,23 @@ func (m *Modules) localCopy(translator *snapshot.Object) source.Source {
 		}
 	}
 	return nil
+}
+
+// relocate applies Options.LocalCopies. A pinned digest belongs to the original file.
+func (m *Modules) relocate(spec *wasm.Spec) {
+	file, _ := spec.Source.(source.File)
+	if local := m.options.LocalCopies[file.Path]; local != "" {
+		spec.Source = source.File{Path: local}
+		spec.Digest = nil
+	}
+}
+
+// FromFiles returns the specs of Options.Folder and of the Translators in files, which a cluster does not have.
+func (m *Modules) FromFiles() []wasm.Spec {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	all := slices.Concat(m.specs.directory, m.specs.objects)
+	return slices.DeleteFunc(all, func(s wasm.Spec) bool { return s.Origin == originObject })
 }
 
 // Replaced returns the Translators whose source is replaced by a file of Options.Folder. The caller must not modify the result.

@@ -94,6 +94,7 @@ func (m *Modules) Take(s *snapshot.Snapshot) bool {
 			m.specs.ignored[name] = err
 			continue
 		}
+		m.relocate(&spec)
 		if file := m.localCopy(o); file != nil && !spec.IsRego() {
 			spec.Source, spec.Digest = file, nil
 			m.specs.replaced = append(m.specs.replaced, o.Ref)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/teamview"
+	"github.com/chancery-gateway/chancery/runtime/internal/cluster/podinput"
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/tenantreport"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -29,10 +30,19 @@ func (o Observation) grants() *tenancy.Grants {
 	return o.Result.Intermediate.Grants
 }
 
-// writeTenantReports keeps the reports up to date until ctx ends. Call it on the leader, after the first observation.
-func (w *Writer) writeTenantReports(ctx context.Context) {
+// installation describes the writer in its reports.
+func (w *Writer) installation() tenantreport.Installation {
 	self := tenantreport.Installation{ID: w.options.ID, Namespace: w.options.Namespace, Settings: w.options.Settings}
 	self.Policies = w.options.HasPolicySources
+	if w.options.PodTranslators != nil {
+		self.Settings = map[string]string{podinput.ReportKey: podinput.ForTenants(w.options.PodTranslators())}
+		maps.Copy(self.Settings, w.options.Settings)
+	}
+	return self
+}
+
+// writeTenantReports keeps the reports up to date until ctx ends. Call it on the leader, after the first observation.
+func (w *Writer) writeTenantReports(ctx context.Context) {
 	var builder teamview.Builder
 	var observed *Observation
 	var addresses map[snapshot.Ref][]string
@@ -53,7 +63,7 @@ func (w *Writer) writeTenantReports(ctx context.Context) {
 			observed = o
 			addresses = current
 			// All parts come from one observation. With separate schedules, one edit would write a report twice.
-			wanted = tenantreport.Build(o.Snapshot, o.grants(), self, w.options.PlatformNamespaces...)
+			wanted = tenantreport.Build(o.Snapshot, o.grants(), w.installation(), w.options.PlatformNamespaces...)
 			builder.Complete(wanted, teamview.Input{ID: w.options.ID, Result: o.Result, Policies: o.Policies, Addresses: addresses})
 		}
 		// In a large cluster with constant edits, computing the reports takes about a tenth of a core.

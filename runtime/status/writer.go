@@ -28,6 +28,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/recent"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
+	"github.com/chancery-gateway/chancery/runtime/internal/cluster/podinput"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
@@ -74,7 +75,9 @@ type Options struct {
 	// Settings and HasPolicySources are published in TenantReports.
 	Settings         map[string]string
 	HasPolicySources bool
-	Log              *slog.Logger
+	// PodTranslators, if set, returns the translators that the cluster lacks, which the reports name too.
+	PodTranslators func() []podinput.Translator
+	Log            *slog.Logger
 	// Coverage, which may be nil, supplies the counts of Policies.
 	Coverage *coverage.Live
 }

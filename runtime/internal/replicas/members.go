@@ -12,6 +12,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	coordination "k8s.io/client-go/kubernetes/typed/coordination/v1"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/cluster/podinput"
 )
 
 const (
@@ -39,6 +41,8 @@ type Member struct {
 	Settings map[string]string `json:"settings,omitempty"`
 	// Kinds are those of which the replica holds objects, as "plural.group".
 	Kinds []string `json:"kinds,omitempty"`
+	// Input is nil for a replica before 0.16.0.
+	Input *podinput.Input `json:"input,omitempty"`
 
 	lease string
 }
@@ -110,12 +114,16 @@ func (r *Replica) isRenewalDue(status func() Status) bool {
 	if time.Since(r.self.Renewed) >= heartbeat || !slices.Equal(r.Kinds(), r.self.Kinds) {
 		return true
 	}
+	if r.self.Input.IsLoading && !r.Input().IsLoading {
+		return true
+	}
 	return !r.self.ServesListeners() && !reflect.DeepEqual(status(), r.self.Status)
 }
 
 // renew creates or updates this replica's Lease.
 func (r *Replica) renew(ctx context.Context, status Status) error {
 	r.self.Status, r.self.Kinds, r.self.Renewed = status, r.Kinds(), time.Now()
+	r.self.Input = r.Input()
 	member, err := json.Marshal(r.self)
 	if err != nil {
 		return err

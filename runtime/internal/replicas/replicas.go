@@ -20,6 +20,7 @@ import (
 	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/rest"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/cluster/podinput"
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/secretdata"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -57,6 +58,8 @@ type Replica struct {
 	Objects, Policies, Modules, Keys *Section
 	// Kinds returns the value for Member.Kinds. Replace it before Run.
 	Kinds func() []string
+	// Input returns the value for Member.Input, which is never nil. Replace it before Run.
+	Input func() *podinput.Input
 
 	self     Member
 	leases   coordination.LeaseInterface
@@ -90,9 +93,11 @@ func New(config *rest.Config, self Member, instance string) (*Replica, error) {
 	keys := section(keySecrets)
 	keys.store.needsUpdates = true // A new pod would otherwise accept keys that the issuer has revoked.
 	self.Started, self.lease = time.Now(), "chancery-replica-"+shortHash(self.Name+"\x00"+instance)
+	self.Input = &podinput.Input{}
 	return &Replica{
 		Objects: section(objectSecrets), Policies: section(policySecrets), Modules: section(moduleSecrets), Keys: keys,
 		Kinds: func() []string { return nil },
+		Input: func() *podinput.Input { return &podinput.Input{} },
 		self:  self, leases: leases.Leases(self.Namespace), loaded: make(chan struct{}),
 		secrets: names.Resource(schema.GroupVersionResource{Version: "v1", Resource: "secrets"}).Namespace(self.Namespace),
 	}, nil

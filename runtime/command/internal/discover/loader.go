@@ -60,6 +60,7 @@ func (l *Loader) Environments(ctx context.Context) (layout *environment.Layout, 
 	in := &l.Session.Input
 	in.Checking, in.AssumeSecrets = true, true
 	in.SkipsLink = l.skipsLink
+	in.DistrustsModules = func(dir string) bool { return l.mayBeChanged(ctx, dir) }
 	in.HasModules = true // the input decides later whether a bundled one is loaded
 	if layout, err = l.findEnvironments(ctx); layout != nil || err != nil {
 		return layout, nil, err

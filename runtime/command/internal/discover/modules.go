@@ -12,15 +12,13 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/references"
+	"github.com/chancery-gateway/chancery/runtime/internal/cluster/podinput"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/find"
 	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/runtime/settings"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
-
-// imageModules is the directory of the Wasm modules in the container image.
-const imageModules = "/usr/share/chancery/modules"
 
 // Module is a Wasm module of the distribution. If its binary is "", the parts that need it remain unknown guards.
 type Module struct {
@@ -59,7 +57,7 @@ func hasOwnSource(name string, s *settings.Settings, sides []*input.Revision) bo
 				continue
 			}
 			file := filepath.Clean(cmp.Or(references.Names(o, "source.file")...))
-			if !strings.HasPrefix(file, imageModules+"/") {
+			if !strings.HasPrefix(file, podinput.ImageModules+"/") {
 				return true
 			}
 		}
@@ -86,24 +84,16 @@ func envoyGatewayConfig(file string, objects []*snapshot.Object) ([]byte, error)
 	return json.Marshal(config)
 }
 
+// mayBeChanged reports whether the reviewed change could supply the Wasm modules of a directory, or links to others. That is so if
+// the executable is in the working tree.
+func (l *Loader) mayBeChanged(ctx context.Context, dir string) bool {
+	_, isVersioned := l.InRepository(ctx, dir)
+	return isVersioned && l.BaseDir != ""
+}
+
 // findBundled returns the path of a file of the distribution's modules, or "".
 func (l *Loader) findBundled(ctx context.Context, name string) string {
-	dirs := []string{imageModules}
-	if self, err := os.Executable(); err == nil {
-		if self, err = filepath.EvalSymlinks(self); err == nil {
-			dirs = []string{filepath.Join(filepath.Dir(self), "modules"), imageModules}
-		}
-	}
-	for _, dir := range dirs {
-		file := filepath.Join(dir, name)
-		// If the executable is in the working tree, the change could supply the module, or a link to one.
-		_, isVersioned := l.InRepository(ctx, dir)
-		mayBeChanged := isVersioned && l.BaseDir != ""
-		if find.Exists(file) && !mayBeChanged {
-			return file
-		}
-	}
-	return ""
+	return podinput.FindBundled(name, func(dir string) bool { return l.mayBeChanged(ctx, dir) })
 }
 
 // ModuleNames returns the names of the bundled Wasm modules that the user's directory, which can be "", does not replace.

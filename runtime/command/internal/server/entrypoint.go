@@ -69,6 +69,7 @@ func (srv *process) entrypoint(ctx context.Context, ready func(gateway.Addresses
 			PlatformNamespaces: s.PlatformNamespaces(), SingleNamespace: s.SingleNamespace, Settings: s.Published()}
 		options.HasPolicySources, options.Statuses = s.Policies != "", source.Statuses
 		options.Coverage = srv.coverage
+		options.PodTranslators = srv.podTranslators
 		options.WatchesServices = func(namespace string) bool {
 			return s.LabelSelector == "" && s.FieldSelector == "" && (!s.SingleNamespace || namespace == s.Namespace)
 		}

@@ -32,7 +32,8 @@ func (srv *process) joinSources(source gateway.Source, o *gateway.Options) (gate
 			if err != nil {
 				return nil, &cli.Status{Code: cli.ExitUsage, Err: err}
 			}
-			parts = append(parts, join.Part{Source: srv.secrets.ofFiles(manifests), Name: "the manifest directory"})
+			recorded := recordingSource{manifests, &srv.manifests}
+			parts = append(parts, join.Part{Source: srv.secrets.ofFiles(recorded), Name: "the manifest directory"})
 		}
 	}
 	if s.AcceptSnapshots {

@@ -31,6 +31,7 @@ func (srv *process) joinReplicas(ctx context.Context, config *rest.Config, g *ga
 	if g.Replica, err = replicas.New(config, self, fmt.Sprint(g.StateDir, s.DiagnosticsAddress())); err != nil {
 		return cli.Failure("create the Kubernetes client: %w", err)
 	}
+	g.Replica.Input = srv.podInput
 	g.Replica.Load(ctx)
 	srv.fallbacks = &evaluate.Shared{}
 	g.Fallbacks = srv.fallbacks

@@ -15,6 +15,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/modules"
+	"github.com/chancery-gateway/chancery/snapshot"
 )
 
 // Commands returns the commands of this package.
@@ -44,6 +45,8 @@ type process struct {
 	// In a cluster, fallbacks are shared with the other replicas.
 	fallbacks *evaluate.Shared
 	secrets   *secretMentions
+	// manifests has the objects of the manifest directories, once they are read.
+	manifests atomic.Pointer[snapshot.Snapshot]
 }
 
 // config returns the evaluator's configuration from the parts that have started.

@@ -16,6 +16,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/setup"
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/installation"
+	"github.com/chancery-gateway/chancery/runtime/internal/cluster/podinput"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/kube"
@@ -37,6 +38,10 @@ type InputFlags struct {
 	Checking bool
 	// mayLackModules is set if the installation of --cluster can have Wasm modules that the command has not loaded.
 	mayLackModules bool
+	// DistrustsModules, if set, reports whether a directory must not supply the bundled Wasm modules.
+	DistrustsModules func(dir string) bool
+	// readPolicies has the names of the policies in PolicySources.
+	readPolicies []podinput.Name
 	// AssumeSecrets is preview.Options.AssumeSecrets.
 	AssumeSecrets bool
 	// Replaced are the objects that Read leaves out, because a policy source has a newer version.

@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/setup"
+	"github.com/chancery-gateway/chancery/runtime/internal/cluster/podinput"
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/tenantreport"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/replicas"
@@ -41,17 +43,17 @@ func (sess *Session) configureCluster(ctx context.Context, c *input.Cluster, nam
 	}
 	switch {
 	case len(members) == 0 && len(c.Reports) > 0:
-		err = sess.inheritFromReport(c.Reports[0])
+		err = sess.inheritFromReport(c, c.Reports[0])
 	case forbidden:
 		fmt.Fprintln(sess.Err, "note: the installation's settings are unknown; pass them as flags, or set --namespace and allow listing Leases there")
 	default:
-		err = sess.inheritFromReplicas(members)
+		err = sess.inheritFromReplicas(c, members)
 	}
 	for _, r := range c.Reports {
 		namespaces = append(namespaces, r.Grants.Namespaces...)
 	}
 	if len(c.Reports) > 0 { // Otherwise the platform's namespaces are unknown.
-		c.PlatformNamespaces, c.HasPolicies = s.PlatformNamespaces(), s.Policies != ""
+		c.PlatformNamespaces = s.PlatformNamespaces()
 		namespaces = append(namespaces, c.PlatformNamespaces...)
 	}
 	slices.Sort(namespaces)
@@ -81,16 +83,21 @@ func (sess *Session) tenantReports(ctx context.Context, config *rest.Config, nam
 
 // inheritFromReport takes the settings from a TenantReport. It replaces --namespace, which names a namespace without an
 // installation here, because that namespace would get the platform's authority.
-func (sess *Session) inheritFromReport(r *tenantreport.Report) error {
+func (sess *Session) inheritFromReport(c *input.Cluster, r *tenantreport.Report) error {
 	s := sess.Settings
 	s.Namespace = r.Installation.Namespace
 	source := "the installation in namespace " + r.Installation.Namespace
-	sess.noteInstallation("the grants of tenant " + r.Tenant + " and the settings of " + source)
-	return sess.inherit(r.Installation.Settings, source)
+	pods := &podinput.Input{}
+	if json.Unmarshal([]byte(r.Installation.Settings[podinput.ReportKey]), &pods.Translators) != nil {
+		pods = nil // A pod before 0.16.0 has written the report.
+	}
+	err := sess.inherit(r.Installation.Settings, source)
+	sess.usePodInput(c, pods, "the grants of tenant "+r.Tenant+" and the settings of "+source)
+	return err
 }
 
 // inheritFromReplicas takes the settings from the newest replica of the installation, if there is one.
-func (sess *Session) inheritFromReplicas(members []replicas.Member) error {
+func (sess *Session) inheritFromReplicas(c *input.Cluster, members []replicas.Member) error {
 	members = slices.DeleteFunc(members, func(m replicas.Member) bool { return m.AmbassadorID != sess.Settings.AmbassadorID })
 	if slices.ContainsFunc(members, func(m replicas.Member) bool { return !m.Unresponsive }) {
 		members = slices.DeleteFunc(members, func(m replicas.Member) bool { return m.Unresponsive })
@@ -104,8 +111,19 @@ func (sess *Session) inheritFromReplicas(members []replicas.Member) error {
 		return fmt.Errorf("namespaces %s and %s both have an installation; select one with --namespace", other, newest.Namespace)
 	}
 	source := "the installation in namespace " + newest.Namespace
-	sess.noteInstallation("the settings of " + source)
-	return sess.inherit(newest.Settings, source)
+	err := sess.inherit(newest.Settings, source)
+	sess.usePodInput(c, podInputOf(members), "the settings of "+source)
+	return err
+}
+
+// podInputOf returns the input of the newest replica that has loaded it, or else of the newest replica.
+func podInputOf(members []replicas.Member) *podinput.Input {
+	for _, m := range slices.Backward(members) {
+		if m.Input == nil || !m.Input.IsLoading {
+			return m.Input
+		}
+	}
+	return members[len(members)-1].Input
 }
 
 // laterSettings are published since version 0.15.0. Such a pod publishes the first of them even if it is not set.

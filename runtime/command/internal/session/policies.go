@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
+	"slices"
 
 	"github.com/chancery-gateway/chancery/policies"
 	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/supply"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
+	"github.com/chancery-gateway/chancery/runtime/internal/cluster/podinput"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/load"
 )
@@ -34,7 +36,9 @@ func (sess *Session) LoadPolicies(ctx context.Context) error {
 func (sess *Session) ReadPolicies(ctx context.Context, paths []string) (*policies.Supply, error) {
 	sess.Input.PolicySources = append(sess.Input.PolicySources, paths...)
 	defer sess.Progress.Begin("reading policies")()
-	return load.Policies(ctx, sess.Settings, paths)
+	s, err := load.Policies(ctx, sess.Settings, paths)
+	sess.Input.readPolicies = slices.Concat(sess.Input.readPolicies, podinput.PolicyNames(s))
+	return s, err
 }
 
 // ReadOldPolicies reads the old side of a comparison, which is empty before the first rollout.

@@ -2,7 +2,6 @@ package session
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/references"
@@ -22,6 +21,9 @@ import (
 // withoutUnseenModules replaces each Translator whose Wasm module this machine cannot fetch with a warning.
 // A Wasm module that is fetched and then rejected remains an error.
 func (sess *Session) withoutUnseenModules(ctx context.Context, s *snapshot.Snapshot) (*snapshot.Snapshot, error) {
+	if sess.Input.FromCluster && sess.lacksTranslators(s) {
+		sess.Input.mayLackModules = true
+	}
 	if !sess.Input.FromCluster || s.Len(modules.KindTranslator) == 0 {
 		return s, nil
 	}
@@ -66,13 +68,13 @@ func needsHiddenSecret(s *snapshot.Snapshot, translator *snapshot.Object) bool {
 	return false
 }
 
-// noteInstallation records that the pods can have policy sources and Wasm modules that no object of the cluster names.
-func (sess *Session) noteInstallation(using string) {
-	sess.Input.mayLackModules = sess.Settings.Modules == ""
-	if !sess.Settings.IsSet("default-listeners") {
-		sess.Settings.DefaultListeners = false // the installation publishes the setting only if it is set
+// lacksTranslators reports whether the gateway may run a translator that the snapshot lacks.
+func (sess *Session) lacksTranslators(s *snapshot.Snapshot) bool {
+	inPlatform := snapshot.Ref{Group: modules.KindTranslator.Group, Kind: modules.KindTranslator.Kind, Namespace: sess.Settings.Namespace}
+	if sess.Settings.Modules == "" && assume.Hides(s)(inPlatform) {
+		return true
 	}
-	fmt.Fprintf(sess.Err, "note: using %s; policy sources, Wasm modules and manifests in its pods are not checked unless you pass them\n", using)
+	return slices.ContainsFunc(s.Findings(), func(d snapshot.Diagnostic) bool { return d.Code == gap.UnseenModule })
 }
 
 // downgradeUnseenModuleErrors turns the errors that a Wasm module in the pods may resolve into warnings, such as those about

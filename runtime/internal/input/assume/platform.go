@@ -30,9 +30,14 @@ type Installation struct {
 	ID, Platform string
 	// Reports replace the Tenants if RBAC hides those.
 	Reports []*tenantreport.Report
-	// PlatformNamespaces is set together with Reports. HasPolicies reports whether the command has --policies.
+	// PlatformNamespaces is set together with Reports.
 	PlatformNamespaces []string
-	HasPolicies        bool
+	// Translators are those of the pods that the command can load. Unseen has the gaps for the rest of the pods' input.
+	Translators []*snapshot.Object
+	Unseen      []snapshot.Diagnostic
+	// UnseenPackages are the Rego packages of the pods that the command lacks. With LacksAllPackages, it has no policy source.
+	UnseenPackages   []string
+	LacksAllPackages bool
 }
 
 // assumptions collects the objects that replace the platform's for a reader with rights in only some namespaces. Without them, none
@@ -47,7 +52,7 @@ type assumptions struct {
 
 // WithAssumptions adds the reported Tenants to a restricted view of the cluster, and the platform objects that it or the local objects need.
 func (c *Installation) WithAssumptions(live *snapshot.Snapshot, local []*snapshot.Object) *snapshot.Snapshot {
-	live = c.withoutUnseenPolicies(live)
+	live = c.withPodInput(live)
 	a := assumptions{c, visibilityOf(live.Findings()), live.Derive(local, nil, nil), map[snapshot.Ref]*snapshot.Object{}}
 	if !a.restricted() {
 		return live

@@ -64,22 +64,23 @@ func (a *assumptions) unread(isReported map[snapshot.Ref]bool) (found []snapshot
 
 const ofPlatform = "platform"
 
-// withoutUnseenPolicies reports that the gateway has policy sources that the command lacks. It removes the Policies that name a
-// package of those, because they would deny every object that they match.
-func (c *Installation) withoutUnseenPolicies(live *snapshot.Snapshot) *snapshot.Snapshot {
-	hasSources := func(r *tenantreport.Report) bool { return r.Installation.Policies }
-	if c.HasPolicies || !slices.ContainsFunc(c.Reports, hasSources) {
-		return live
-	}
+// ReportsPolicySources reports whether a TenantReport shows that the gateway runs with --policies.
+func (c *Installation) ReportsPolicySources() bool {
+	return slices.ContainsFunc(c.Reports, func(r *tenantreport.Report) bool { return r.Installation.Policies })
+}
+
+// withPodInput adds the Translators and the gaps of the pods. It removes the Policies that name a package which the command lacks,
+// because they would deny every object that they match.
+func (c *Installation) withPodInput(live *snapshot.Snapshot) *snapshot.Snapshot {
 	var remove []snapshot.Ref
 	for o := range live.List(policy.KindPolicy) {
-		if policy.SalvageSpec[policy.PolicySpec](o).Package != "" {
+		name := policy.SalvageSpec[policy.PolicySpec](o).Package
+		isUnseen := c.LacksAllPackages || slices.Contains(c.UnseenPackages, name)
+		if name != "" && isUnseen {
 			remove = append(remove, o.Ref)
 		}
 	}
-	note := snapshot.Diagnostic{Severity: snapshot.Warning, Code: gap.UnseenPolicies, Help: gap.UnseenPolicies.Cure,
-		Message: "the gateway runs with --policies, and those policies were not checked"}
-	return live.Derive(nil, remove, append(slices.Clone(live.Findings()), note))
+	return live.Derive(c.Translators, remove, slices.Concat(live.Findings(), c.Unseen))
 }
 
 // unreadCause names the unread input that could lift an error, or returns "".

@@ -9,7 +9,9 @@ var (
 		"Use --follow or --cluster, or pass the rendered manifests too.")
 	// UnseenModule is the code for a Wasm module of a cluster that a command cannot load, and for the objects that may need it.
 	UnseenModule = snapshot.Notice.Code("CH-KUBE-026", "A Wasm module was not checked",
-		"With --cluster, a command cannot load a Wasm module that only the pods can read or download. The result lacks its routes, guards and edits.",
+		"With --cluster, a command cannot load a Wasm module that only the pods can read or download. The result lacks its routes, guards and edits. "+
+			"A bundled Wasm module needs the directory modules next to the executable. "+
+			"A TenantReport has only its name if it has settings such as ingressNginx.config or envoyGateway.clientIds.",
 		"Pass a copy of the Translator whose source.file is a local file, or pass --modules.")
 	// Unread is the code for the kinds that a tenant's member needs and may not read.
 	Unread = snapshot.Notice.Code("CH-KUBE-014", "Objects that affect your routes could not be read",
@@ -17,7 +19,8 @@ var (
 		"Ask the platform team for this permission, for example through the chart value rbac.platformReaders, or pass the objects with --with.")
 	// UnseenPolicies is the code for the policy sources of a gateway.
 	UnseenPolicies = snapshot.Notice.Code("CH-KUBE-015", "The gateway's policy sources were not checked",
-		"The TenantReport shows that the gateway runs with --policies, and the command does not.",
+		"The gateway's pods have policies that are not objects of the cluster, and that no flag of the command supplies. "+
+			"The pods publish only their names. A TenantReport shows only whether the gateway runs with --policies.",
 		"Pass the same sources with --policies.")
 	// RenderFailed is the code for an invalid kustomization.
 	RenderFailed = snapshot.Notice.Code("CH-FILE-041", "A kustomization cannot be rendered",
