@@ -27,7 +27,11 @@ func TestCheckWarnsAboutLostClientValidation(t *testing.T) {
 			enterRepository(t, "in.yaml", yamlObject(gatewayV1, "GatewayClass", "name: envoy", "spec: {controllerName: example.com/other}")+
 				yamlObject(gatewayV1, "Gateway", "name: lan, labels: {a: b}", "spec: {gatewayClassName: envoy, listeners: [{name: l, port: 80, protocol: HTTP}], "+c.gateway+"}")+
 				yamlObject("gateway.envoyproxy.io/v1alpha1", "ClientTrafficPolicy", "name: p", "spec: {"+c.policy+"}"))
-			out := expectCommand(t, "", "check "+c.flags+"in.yaml", 0)
+			exit := exitOK
+			if c.warns {
+				exit = exitUsage
+			}
+			out := expectCommand(t, "", "check "+c.flags+"in.yaml", exit)
 			if warns := strings.Contains(out, "Gateway/default/lan accepts clients without a certificate"); warns != c.warns {
 				t.Errorf("warning = %t in\n%s", warns, out)
 			}

@@ -30,7 +30,8 @@ func TestCommandsWithTheSettingsOfAnInstall(t *testing.T) {
 	input := writeFile(t, "in.yaml", base+fmt.Sprintf(gateway, "one", "one")+fmt.Sprintf(gateway, "two", "two"))
 	moved := writeFile(t, "in.yaml", base+fmt.Sprintf(gateway, "one", "two")+fmt.Sprintf(gateway, "two", "two"))
 	rules := writeFile(t, "p.rego", "package chancery.route.p\nwarn contains sprintf(\"ports %v\", [input.route.ports]) if true\n")
-	expectCommand(t, "", "check --envoy none "+input, 1, "--gateway-service-template")
+	expectCommand(t, "", "check "+input, 0)
+	expectCommand(t, "", "check --gateway-service-template= "+input, 1, "--gateway-service-template")
 	for want, args := range map[string][]string{
 		"ports [80]":                           {"check", "--policies", rules, input},
 		"port 80 of Service gateway-shop-two-": {"explain", input, "--", "http://two.shop.test/"},

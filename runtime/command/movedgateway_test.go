@@ -49,7 +49,11 @@ func TestCheckWarnsAboutTheCopyOfAGateway(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			enterRepository(t, "in.yaml", copiedSite(c.settings)+c.objects)
-			out := expectCommand(t, "", "check --namespace default --adopt-gateway-classes eg in.yaml", 0)
+			exit := exitOK
+			if c.want == "106" {
+				exit = exitUsage
+			}
+			out := expectCommand(t, "", "check --namespace default --adopt-gateway-classes eg in.yaml", exit)
 			for _, code := range []string{"105", "106", "107"} {
 				if strings.Contains(out, "CH-ATTACH-"+code) != (code == c.want) {
 					t.Errorf("want only %q in\n%s", c.want, out)

@@ -108,7 +108,7 @@ func TestReviewVerdicts(t *testing.T) {
 		{name: "removed route", script: "rm base/office.yaml base/shop.yaml", want: []string{"removed HTTPRoute/default/shop (shop.example.com)"}},
 		{name: "narrowed route", script: "sed -i 's,rules: ..,&matches: [{path: {value: /cart}}]\\, ,' base/shop.yaml",
 			want: []string{"1 route can reject requests.", "matches.path: PathPrefix / -> PathPrefix /cart"}},
-		{name: "route for all hosts", script: "sed -i s/hostnames/hostname/ base/shop.yaml", exit: exitErrors, want: []string{"New warnings"}, unwanted: []string{"no longer"}},
+		{name: "route for all hosts", script: "sed -i s/hostnames/hostname/ base/shop.yaml", exit: exitErrors, want: []string{"New errors"}, unwanted: []string{"no longer"}},
 		{name: "new error", change: broken, exit: exitErrors, want: []string{"Failed: 1 new error", "\nbase/broken.yaml:"}},
 		{name: "old error", base: broken, script: slowRoute, want: []string{"Passed.", "Also in the base: 1 error"}, unwanted: []string{"broken"}},
 		{name: "new gap", change: fileTexts{"base/blog.yaml": setRoute}, exit: exitUsage, want: []string{"Incomplete: 1 edit not compared", "--with"}},

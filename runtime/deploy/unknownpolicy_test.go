@@ -33,5 +33,5 @@ spec: {targetRefs: [{kind: Gateway, name: lan}]}
 {apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: payroll}, spec: {parentRefs: [{name: lan}], rules: [{backendRefs: [{name: payroll, port: 80}]}]}}
 `
 	line := fmt.Sprintf("check --cluster --envoy none --kubeconfig %s --state-dir %s --adopt-gateway-classes old -", kubetest.Kubeconfig(t, config), t.TempDir())
-	runCommand(t, local, line, 0, "LoginPolicy/default/staff", "stay open: HTTPRoute/default/payroll")
+	runCommand(t, local, line, 2, "LoginPolicy/default/staff", "stay open: HTTPRoute/default/payroll")
 }

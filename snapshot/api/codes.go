@@ -16,7 +16,8 @@ var (
 		"The type of a value does not match the schema, for example a string in place of a number.",
 		"Write the value with the type that the message expects.")
 	codeUnknownField = snapshot.Unreadable.Code("CH-API-005", "Unknown field",
-		"The kind has no field of this name. Kubernetes drops such a field; it has no effect. In a Gateway or ListenerSet, it can close listeners (CH-GATEWAY-013).",
+		"The kind has no field of this name. Kubernetes drops such a field; it has no effect. In a Gateway or ListenerSet, it can close listeners (CH-GATEWAY-013). "+
+			"In a Gateway API route in a file, chancery check reports an error if the name is close to a known one, and otherwise a gap.",
 		"Correct the name or remove the field.")
 	codeSchema = snapshot.Unreadable.Code("CH-API-006", "Schema validation failed",
 		"A required field is missing, or a value is outside what the kind's CRD allows.",

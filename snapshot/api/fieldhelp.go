@@ -57,6 +57,23 @@ func UnknownFieldHelp(name string, valid []string) string {
 // UnknownPathHelp is UnknownFieldHelp for the first unknown field of a path such as "spec.rules[0].hots". spec has the type of
 // the object's spec. The result is "" if the whole path is known.
 func UnknownPathHelp(spec any, path string) string {
+	name, valid := firstUnknown(spec, path)
+	if name == "" {
+		return ""
+	}
+	return UnknownFieldHelp(name, valid)
+}
+
+// IsMisspelledPath reports whether the unknown field at a path is close to a known one. Outside the spec, the spec's fields count too.
+func IsMisspelledPath(spec any, path string) bool {
+	if !strings.HasPrefix(path, "spec.") {
+		return DidYouMean(path, append(fieldNames(reflect.Indirect(reflect.ValueOf(spec)).Type()), "spec")) != ""
+	}
+	return DidYouMean(firstUnknown(spec, path)) != ""
+}
+
+// firstUnknown returns the first unknown field of a path, or "", and the fields that are valid in its place.
+func firstUnknown(spec any, path string) (name string, valid []string) {
 	t := reflect.TypeOf(spec)
 	for step := range strings.SplitSeq(strings.TrimPrefix(path, "spec."), ".") {
 		for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
@@ -65,11 +82,11 @@ func UnknownPathHelp(spec any, path string) string {
 		name, _, _ := strings.Cut(step, "[")
 		field, isKnown := jsonerror.Fields(t)[name]
 		if !isKnown {
-			return UnknownFieldHelp(name, fieldNames(t))
+			return name, fieldNames(t)
 		}
 		t = field
 	}
-	return ""
+	return "", nil
 }
 
 // nestedFieldHelp returns the help for a field that belongs one level deeper, such as externalAuth.url, or "".

@@ -277,6 +277,9 @@ func DidYouMean(name string, known []string) string {
 	best, distance := "", len(name)/3+1
 	for _, candidate := range known {
 		d := levenshtein.ComputeDistance(plain(name), plain(candidate))
+		if d == 2 && isSwap(plain(name), plain(candidate)) {
+			d = 1
+		}
 		if d < distance {
 			best, distance = candidate, d
 		}
@@ -285,6 +288,16 @@ func DidYouMean(name string, known []string) string {
 		return ""
 	}
 	return fmt.Sprintf("did you mean %q?", best)
+}
+
+// isSwap reports whether two names differ only in the order of two adjacent letters, as "hots" and "host" do.
+func isSwap(a, b string) bool {
+	for i := 1; i < len(a); i++ {
+		if a[:i-1]+a[i:i+1]+a[i-1:i]+a[i+1:] == b {
+			return true
+		}
+	}
+	return false
 }
 
 func plain(name string) string {

@@ -11,7 +11,8 @@ var (
 			"IngressClass, such as GKE's, may do so.",
 		"Set spec.ingressClassName, for example to chancery. For another controller, the annotation kubernetes.io/ingress.class ends this warning too.")
 	codeField = snapshot.Invalid.Code("CH-INGRESS-002", "Invalid Ingress field",
-		"The field is unknown or has the wrong type. An unknown field is ignored. An Ingress that cannot be decoded is not served.",
+		"The field is unknown or has the wrong type. An unknown field is ignored. An Ingress that cannot be decoded is not served. "+
+			"In a file, chancery check reports an error if an unknown name is close to a known one, and otherwise a gap.",
 		"Correct the reported field.")
 	codeHost = snapshot.Invalid.Code("CH-INGRESS-003", "Invalid Ingress host",
 		"A host in rules or tls is neither a DNS name nor a wildcard that starts with \"*.\". It is not served.",

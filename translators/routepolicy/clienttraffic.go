@@ -194,8 +194,10 @@ func (f *FrontEnd) clientTrafficPolicy(o *snapshot.Object, v *snapshot.View) (wa
 		if target == nil || gatewayapi.OwnershipOf(target, &f.options, v) == gatewayapi.Foreign || validatesClients(target) {
 			continue
 		}
-		warnings = append(warnings, o.About(snapshot.Warning, codeClientValidation, "spec.tls.clientValidation",
-			fmt.Sprintf("Chancery does not apply this policy, so %s accepts clients without a certificate", ref), help))
+		d := o.About(snapshot.Warning, codeClientValidation, "spec.tls.clientValidation",
+			fmt.Sprintf("Chancery does not apply this policy, so %s accepts clients without a certificate", ref), help)
+		d.Related = ref
+		warnings = append(warnings, d)
 	}
 	return warnings
 }

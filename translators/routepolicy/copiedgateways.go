@@ -35,7 +35,9 @@ func (f *FrontEnd) unguardedCopies(p *ir.Program, v *snapshot.View) (warnings []
 		reported[pair] = true
 		if route := v.Get(place.route.GroupKind(), place.route.Namespace, place.route.Name); route != nil {
 			message := fmt.Sprintf("%s is guarded on its adopted Gateway, but %s serves it without a guard", place.route, place.parent)
-			warnings = append(warnings, route.About(snapshot.Warning, codeUnguardedCopy, "spec.parentRefs", message, "give the new Gateway the same guards before you move traffic"))
+			d := route.About(snapshot.Warning, codeUnguardedCopy, "spec.parentRefs", message, "give the new Gateway the same guards before you move traffic")
+			d.Related = place.parent
+			warnings = append(warnings, d)
 		}
 	}
 	return warnings

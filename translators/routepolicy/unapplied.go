@@ -59,10 +59,10 @@ func (f *FrontEnd) WithOpenRoutes(compiled []snapshot.Diagnostic, s *snapshot.Sn
 	open := sync.OnceValue(func() map[policyTarget][]snapshot.Ref { return f.routesByTarget(unguardedPlaces(p), v) })
 	proxied := f.newProxiedRoutes(p, v)
 	warn := func(o *snapshot.Object, path, subject string, targets []policyTarget) {
-		routes := map[string]bool{}
+		routes := map[string]snapshot.Ref{}
 		for _, target := range targets {
 			for _, route := range open()[target] {
-				routes[route.String()] = true
+				routes[route.String()] = route
 			}
 		}
 		if len(routes) > 0 {
@@ -70,7 +70,9 @@ func (f *FrontEnd) WithOpenRoutes(compiled []snapshot.Diagnostic, s *snapshot.Sn
 				return d.Code == annotations.CodeUnapplied && d.Object == o.Ref && d.Path == path
 			})
 			message := fmt.Sprintf("Chancery does not apply %s, so these routes stay open: %s", subject, strings.Join(slices.Sorted(maps.Keys(routes)), ", "))
-			warnings = append(warnings, o.About(snapshot.Warning, codeStaysOpen, path, message, "if it restricts access, guard the routes with a RoutePolicy"))
+			d := o.About(snapshot.Warning, codeStaysOpen, path, message, "if it restricts access, guard the routes with a RoutePolicy")
+			d.Related = f.mostAffected(slices.SortedFunc(maps.Values(routes), snapshot.Ref.Compare), v)
+			warnings = append(warnings, d)
 		}
 	}
 	for _, kind := range s.Kinds() {
@@ -95,6 +97,18 @@ func (f *FrontEnd) WithOpenRoutes(compiled []snapshot.Diagnostic, s *snapshot.Sn
 		warnings = append(warnings, f.publicCopies(p, v)...)
 	}
 	return snapshot.SortDiagnostics(warnings)
+}
+
+// mostAffected returns the first route whose class is not adopted, so that only Chancery serves it, or else the first route.
+func (f *FrontEnd) mostAffected(routes []snapshot.Ref, v *snapshot.View) snapshot.Ref {
+	for _, ref := range routes {
+		o := v.Get(ref.GroupKind(), ref.Namespace, ref.Name)
+		isOwnIngress := o.GroupKind() == ingress.Kind && !slices.Contains(f.options.AdoptIngressClasses, ingress.ClassOf(o))
+		if isOwnIngress || gatewayapi.OwnershipOf(o, &f.options, v) == gatewayapi.Owned {
+			return ref
+		}
+	}
+	return routes[0]
 }
 
 // annotationTargets returns the targets of a guard annotation that the Ingress front end may not have closed.

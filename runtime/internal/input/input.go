@@ -299,6 +299,7 @@ func (o Options) load(ctx context.Context, paths []string) (*Revision, int, erro
 	}
 	if o.Preview {
 		r.addGaps(d)
+		r.rejectUnplacedExceptions()
 	}
 	return r, d.Found, nil
 }

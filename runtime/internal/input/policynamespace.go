@@ -3,8 +3,11 @@ package input
 import (
 	"slices"
 
+	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/document"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/find"
+	"github.com/chancery-gateway/chancery/runtime/internal/input/objects"
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
 )
 
@@ -19,6 +22,30 @@ func (r *Revision) placeOwnKind(d *manifest.Document, namespace string) {
 	if isOwnKind && h.Metadata.Namespace == "" && !r.isPlatformFile(d.Position.File) {
 		d.JSON = document.WithMetadata(d.JSON, map[string]any{"namespace": namespace})
 	}
+}
+
+var codeUnplacedException = snapshot.Notice.Code("CH-FILE-307", "A PolicyException has no namespace",
+	"With --with or --cluster, the checked files can be a team's. Without a namespace, an exception would have the platform's "+
+		"authority, which it does not get in the team's namespace. The command ignores it.",
+	"Set metadata.namespace, or pass --default-namespace. Pass the platform's own files in --with or --policies.")
+
+// rejectUnplacedExceptions replaces each PolicyException without a namespace with an error, if the platform's objects come from
+// elsewhere.
+func (r *Revision) rejectUnplacedExceptions() {
+	hasPlatform := len(r.options.With) > 0 || r.options.Cluster != nil
+	if !hasPlatform || r.options.readsWith {
+		return
+	}
+	var remove []snapshot.Ref
+	found := slices.Clone(r.Findings())
+	for o := range r.List(policy.KindException) {
+		if o.Namespace == "" && !r.isPlatformFile(o.Source.Position.File) {
+			remove = append(remove, o.Ref)
+			found = append(found, o.About(snapshot.Error, codeUnplacedException, "metadata.namespace",
+				"the exception has no namespace, so it is ignored", codeUnplacedException.Cure))
+		}
+	}
+	r.Snapshot = objects.Derive(r.Snapshot, nil, remove, found)
 }
 
 // isPlatformFile reports whether a file of the revision's paths is also a policy source or in --with, as in "check . --with platform".

@@ -17,7 +17,8 @@ var CodeConflict = snapshot.Conflict.Code("CH-ATTACH-004", "RoutePolicy setting 
 // CodeTarget reports an entry of targetRefs that has no effect.
 var CodeTarget = snapshot.Notice.Code("CH-ATTACH-003", "RoutePolicy target not found",
 	"The policy's namespace has no valid object, rule or listener with this name, so the policy has no effect there. "+
-		"chancery check reports an error if the name is close to that of an existing object, and otherwise a warning. A "+
+		"chancery check reports an error if the name is close to that of an existing object, or if a guard misses an unguarded "+
+		"route (CH-FILE-306). Otherwise, it reports a warning. A "+
 		"custom object without a route of its own counts as not found. A custom kind with the name of a built-in target, "+
 		"or with a group below k8s.io, counts as misspelled; use the annotation chancery.dev/route-policies for it.",
 	"Correct the reference, or create the target in the policy's namespace.")

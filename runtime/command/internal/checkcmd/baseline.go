@@ -44,11 +44,13 @@ func compileBaseline(ctx context.Context, in *discover.Reader, basePolicies []st
 	if err != nil {
 		return nil, err
 	}
+	base.RequireEffect(preview.AllClasses)
 	noteUnreachable(base, sess.Input.FromCluster)
 	head, err := sess.Preview(ctx, sess.Config(), sides[1], t)
 	if err != nil {
 		return nil, err
 	}
+	head.RequireEffect(preview.AllClasses)
 	noteUnreachable(head, sess.Input.FromCluster)
 	found := baseline.Unexcused(baseline.Revision{Result: base.Result, Paths: sess.Input.Baseline, Written: base.Input.Snapshot},
 		baseline.Revision{Result: head.Result, Paths: paths, Written: head.Input.Snapshot})
@@ -60,6 +62,15 @@ func compileBaseline(ctx context.Context, in *discover.Reader, basePolicies []st
 		note += "; changes to --modules were not checked"
 	}
 	blocking := session.EmptyInput(base, head)
+	isNew := map[problem.FieldKey]bool{}
+	for _, d := range found {
+		isNew[problem.FieldKeyOf(&d)] = true
+	}
+	for _, g := range head.Gaps {
+		if g.FailsCheck && isNew[problem.FieldKeyOf(&g.Diagnostic)] {
+			blocking = append(blocking, g)
+		}
+	}
 	if sess.Input.FailOnGaps {
 		blocking = append(blocking, preview.Edited(base, head)...)
 	}

@@ -35,9 +35,10 @@ Without PATH, it checks the working directory with --discover, and exits with 2 
 If an Envoy binary is found, it validates the result too; --envoy none skips this.
 The summary counts the checked routes, and names the classes of other controllers that were skipped.
 If a part of the input could not be checked, it gets a warning, and the last line starts with INCOMPLETE.
+It also exits with 2 if a route that moves to Chancery loses another gateway's protection.
 
-With the chart, each Gateway has its own Service, so several can use port 80. To check files for such
-an installation, pass --gateway-service-template chancery. --cluster reads this setting from the cluster.`,
+It assumes that each Gateway has its own Service, as with the chart, so several can use port 80. For "chancery serve"
+or another installation, pass --gateway-service-template= instead. --cluster reads this setting from the cluster.`,
 		Example: `  chancery check                                      # all charts, overlays and clusters of a repository
   chancery check manifests/
   chancery check -k overlays/production
@@ -113,6 +114,11 @@ type checkResult struct {
 
 func check(ctx context.Context, in *discover.Reader, basePolicies []string) (*checkResult, error) {
 	in.ChecksClassless = true
+	if !in.Discovers && !in.Input.FromCluster { // Otherwise, the discovery or the installation supplies the setting.
+		if err := in.Settings.Inherit(map[string]string{"gateway-service-template": "chancery"}, "check"); err != nil {
+			return nil, cli.Usage("%w", err)
+		}
+	}
 	if len(in.Input.Baseline) > 0 {
 		return compileBaseline(ctx, in, basePolicies)
 	}
@@ -121,6 +127,7 @@ func check(ctx context.Context, in *discover.Reader, basePolicies []string) (*ch
 	}
 	r := &checkResult{diagnostics: discover.NewDiagnostics()}
 	err := in.Each(ctx, func(p discover.Part) error {
+		p.RequireEffect(p.ByUser)
 		noteUnreachable(p.Result, in.Input.FromCluster)
 		r.diagnostics.Add(p.Name, p.Diagnostics...)
 		r.timings = append(r.timings, p.Timings)

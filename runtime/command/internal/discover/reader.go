@@ -54,6 +54,8 @@ type Part struct {
 	IsLast  bool
 	Session *session.Session
 	Timings *session.Timings
+	// ByUser has the kinds of classes whose adoption --discover has not assumed.
+	ByUser preview.Adoption
 }
 
 // Each evaluates the environments one at a time, because a result can be large.
@@ -72,7 +74,7 @@ func (in *Reader) Each(ctx context.Context, use func(Part) error) error {
 	if !in.readsStdin() {
 		r.SuggestDiscovery()
 	}
-	return useAndCount(Part{Result: r, IsLast: true, Session: in.Session, Timings: t})
+	return useAndCount(Part{Result: r, IsLast: true, Session: in.Session, Timings: t, ByUser: preview.AllClasses})
 }
 
 func (in *Reader) count(p Part) {
@@ -178,7 +180,7 @@ func (in *Reader) evaluate(ctx context.Context, p Part, use func(Part) error) er
 		return err
 	}
 	revision.Gaps = append(revision.Gaps, in.loader.LinkGaps(ctx)...)
-	byUser := preview.Adoption{Gateways: s.AdoptGatewayClasses != "", Ingresses: s.AdoptIngressClasses != ""}
+	p.ByUser = preview.Adoption{Gateways: s.AdoptGatewayClasses != "", Ingresses: s.AdoptIngressClasses != ""}
 	assumed, err := in.loader.AssumeInstallation(ctx, sess, s.Modules, revision)
 	if err != nil {
 		return err
@@ -207,7 +209,7 @@ func (in *Reader) evaluate(ctx context.Context, p Part, use func(Part) error) er
 	for i, d := range p.Diagnostics {
 		p.Diagnostics[i].Position.File, p.Diagnostics[i].Message = staging.Original(d.Position.File), staging.Original(d.Message)
 	}
-	if err := p.ExcuseAdopted(byUser); err != nil {
+	if err := p.ExcuseAdopted(p.ByUser); err != nil {
 		return cli.Failure("%w", err)
 	}
 	return use(p)
@@ -227,13 +229,14 @@ func (in *Reader) PrintDiagnostics(ds *Diagnostics) {
 	_ = ds.Write(in.Err, "text", report.Options{Colour: cli.WantsColor(in.Err)}) // standard error
 }
 
-// Blocking returns the gaps that make the command exit with 2. Without failOnGaps or --discover, only empty input does.
+// Blocking returns the gaps that make the command exit with 2. Without failOnGaps or --discover, only empty input and
+// the gaps with FailsCheck do.
 func (in *Reader) Blocking(failOnGaps bool) []input.Gap {
 	if failOnGaps || in.Discovers {
 		// A member can never read other teams' routes, and they cannot change its own result.
 		return slices.DeleteFunc(slices.Clone(in.gaps), func(g input.Gap) bool { return g.OtherTenants })
 	}
-	return slices.DeleteFunc(slices.Clone(in.gaps), func(g input.Gap) bool { return g.Code != gap.EmptyInput })
+	return slices.DeleteFunc(slices.Clone(in.gaps), func(g input.Gap) bool { return g.Code != gap.EmptyInput && !g.FailsCheck })
 }
 
 // End is Session.Finish for all Parts.

@@ -19,7 +19,7 @@ import (
 
 var codeBroken = snapshot.Notice.Code("CH-FILE-504", "An edit breaks a route",
 	"The route reached its backend in the base of `chancery review`. It now names a port that its Service lacks, "+
-		"because either of them changed. Or an unknown field replaces its backend or parent, such as backendRef for "+
+		"because either of them changed. Or an unknown field replaces its backend or parent, such as services for "+
 		"backendRefs. The port is checked only if the Service is in the input. An Ingress that ingress-nginx serves "+
 		"may also name the targetPort.",
 	"Use a port of the Service, not its targetPort, or correct the name of the field.")

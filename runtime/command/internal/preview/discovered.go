@@ -18,6 +18,9 @@ import (
 // Adoption has the kinds of classes that the user has adopted.
 type Adoption struct{ Gateways, Ingresses bool }
 
+// AllClasses is the Adoption without --discover.
+var AllClasses = Adoption{Gateways: true, Ingresses: true}
+
 func (a Adoption) covers(ref snapshot.Ref) bool {
 	if ref.GroupKind() == ingress.Kind {
 		return a.Ingresses

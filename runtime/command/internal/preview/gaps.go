@@ -53,8 +53,12 @@ type gapFinder struct {
 	tracker            func() *serving.Tracker
 }
 
+func (r *Result) newGapFinder() *gapFinder {
+	return &gapFinder{Result: r, positions: map[snapshot.Ref][]int{}, isGap: map[snapshot.Ref]bool{}, unknownPolicies: map[snapshot.Ref]string{}}
+}
+
 func (r *Result) findGaps() {
-	f := gapFinder{Result: r, positions: map[snapshot.Ref][]int{}, isGap: map[snapshot.Ref]bool{}, unknownPolicies: map[snapshot.Ref]string{}}
+	f := r.newGapFinder()
 	f.assumedByNamespace = sync.OnceValue(r.firstAssumedServices)
 	// The tracker explains closed routes with the diagnostics as the compiler wrote them.
 	compiled := slices.Clone(r.Diagnostics)

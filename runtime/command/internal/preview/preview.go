@@ -103,6 +103,8 @@ func Evaluate(in *input.Revision, o Options) (*Result, error) {
 	r.compilerDiagnostics, r.Diagnostics = r.Diagnostics, slices.Clone(r.Diagnostics)
 	r.Program = r.withNamedPorts(r.Program)
 	r.findGaps()
+	r.reportMisspelledFields()
+	r.reportMissedRoutes()
 	for _, d := range problem.NotIn(r.Diagnostics, aboutMissing) {
 		if variable := in.VariableIn(d.Message); variable != "" { // the name of a Secret, which may well exist
 			d = withoutValue(d, variable)

@@ -116,6 +116,21 @@ func (x *targetIndex) suggest(key snapshot.Ref) string {
 	return name
 }
 
+// CloseNames returns a function that finds the name of the candidate that a missing object is a typo of, or "".
+func CloseNames(candidates []snapshot.Ref) func(missing snapshot.Ref) string {
+	x := newTargetIndex(nil)
+	for _, ref := range candidates {
+		x.add(ref)
+	}
+	return func(missing snapshot.Ref) string {
+		name, isInNamespace := strings.CutPrefix(x.suggest(targetKey(missing)), missing.Namespace+"/")
+		if !isInNamespace {
+			return ""
+		}
+		return name
+	}
+}
+
 // isTypo reports whether two different names differ only in case, or by one missing, extra, wrong or swapped character.
 // Differences in digits or in very short words do not count: api-v1 and api-v2, or zone-a and zone-b, are siblings.
 func isTypo(a, b string) bool {

@@ -36,8 +36,9 @@ type Replay struct {
 	upstreams  upstreamRules
 	// matchesQueries is set if a route of either side has a query match.
 	matchesQueries bool
-	// counters has the count to which a line with a hash adds.
-	counters map[uint64]*int
+	// counters has the counts to which a line with a hash adds.
+	counters map[uint64]lineCounters
+	served   ServedLines
 
 	withCoverage bool
 	reached      map[ruleID]bool
@@ -47,7 +48,7 @@ type Replay struct {
 
 // NewReplay returns a replay without lines. base may be nil.
 func NewReplay(now, base *Side, withCoverage bool) *Replay {
-	r := &Replay{now: now, base: base, headers: newHeaderUses(), upstreams: upstreamRules{}, counters: map[uint64]*int{},
+	r := &Replay{now: now, base: base, headers: newHeaderUses(), upstreams: upstreamRules{}, counters: map[uint64]lineCounters{},
 		withCoverage: withCoverage, reached: map[ruleID]bool{}, unmarked: map[snapshot.Ref][]string{}}
 	r.seen.lacksHeader = map[string]bool{}
 	for _, s := range []*Side{now, base} {
@@ -80,16 +81,23 @@ func (r *Replay) Add(l accesslog.Line) {
 	r.seen.addTime(l.Time)
 	r.headers.dropUnused(&l)
 	hash := r.headers.hash(&l)
-	counter := r.counters[hash]
-	if counter == nil {
+	counters, isCached := r.counters[hash]
+	if !isCached {
 		if len(r.counters) == maxCachedLines {
 			clear(r.counters)
 		}
-		counter = r.counterOf(r.decide(l))
-		r.counters[hash] = counter
+		d := r.decide(l)
+		counters = lineCounters{r.counterOf(d), r.served.counterOf(l, d)}
+		r.counters[hash] = counters
 	}
-	*counter++
+	*counters.group++
+	if counters.served != nil {
+		*counters.served++
+	}
 }
+
+// lineCounters are the count of a line's group, and its count in ServedLines or nil.
+type lineCounters struct{ group, served *int }
 
 // difference is the decision about a line. The zero value means that its outcome stays the same.
 type difference struct {

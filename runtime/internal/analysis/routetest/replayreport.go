@@ -27,6 +27,8 @@ type ReplayReport struct {
 	LastTime  string `json:"lastTime,omitempty"`
 	// NeedsHost is set if a served request is undecided because the log has no host.
 	NeedsHost bool `json:"needsHost,omitempty"`
+	// Served decides whether the replay is incomplete.
+	Served ServedLines `json:"served"`
 	// Notes name the changes that the comparison cannot see.
 	Notes []string `json:"notes,omitempty"`
 	// Coverage is nil unless it was asked for.
@@ -82,7 +84,7 @@ type Reason struct {
 
 // Report returns the result of the lines so far.
 func (r *Replay) Report() *ReplayReport {
-	out := &ReplayReport{Summary: ReplaySummary{Same: r.same}, Notes: r.notes(), NeedsHost: r.seen.needsHost}
+	out := &ReplayReport{Summary: ReplaySummary{Same: r.same}, Notes: r.notes(), NeedsHost: r.seen.needsHost, Served: r.served}
 	s, countOf := &out.Summary, func(reason Reason) int { return reason.Count }
 	out.Changes, s.Changed = r.changes.sorted(func(c Change) int { return c.Count })
 	out.Undecided, s.Undecided = r.undecided.sorted(countOf)
@@ -117,7 +119,7 @@ func (r *ReplayReport) Write(w io.Writer, format string) error {
 	if format == "json" {
 		return reportformat.JSON(w, r)
 	}
-	text := r.Coverage.unreachedText() + r.details(changesOnScreen) + r.period() + r.headline() + "\n"
+	text := r.Coverage.unreachedText() + r.details(changesOnScreen) + r.period() + r.headline() + "\n" + r.Served.incomplete()
 	if format == "markdown" {
 		text = r.markdown()
 	}
@@ -128,7 +130,7 @@ func (r *ReplayReport) Write(w io.Writer, format string) error {
 func (r *ReplayReport) markdown() string {
 	const maxChanges = 50
 	const maxBytes = 60_000 // GitHub accepts 65,536 characters in a comment.
-	text := "**" + r.headline() + "**\n" + r.period()
+	text := "**" + r.headline() + "**\n" + r.Served.incomplete() + r.period()
 	details := r.details(maxChanges) + r.Coverage.unreachedText()
 	if len(details) > maxBytes {
 		details = strings.ToValidUTF8(details[:maxBytes], "") + "\n... the rest is not shown; --format json lists all\n"

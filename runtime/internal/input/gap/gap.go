@@ -34,6 +34,8 @@ type Gap struct {
 	IsUnsupported bool
 	// LacksClass is set if the input lacks the object's GatewayClass or IngressClass.
 	LacksClass bool
+	// FailsCheck is set if check does not pass the gap, even with a PATH.
+	FailsCheck bool
 	// Accepted is set if --allow-unchecked matches the gap, and IsClassAccepted if it matches that class.
 	Accepted, IsClassAccepted bool
 }

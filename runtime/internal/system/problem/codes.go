@@ -153,6 +153,11 @@ func IsMissingWithoutFallback(c *snapshot.Code) bool {
 	return slices.Contains([]string{"CH-INGRESS-001", "CH-ATTACH-003"}, c.ID)
 }
 
+// IsLostInMove selects a protection of another gateway that Chancery does not apply. Related, if set, is an object that loses it.
+func IsLostInMove(c *snapshot.Code) bool {
+	return slices.Contains([]string{"CH-ATTACH-021", "CH-ATTACH-022", "CH-ATTACH-102", "CH-ATTACH-104", "CH-ATTACH-106"}, c.ID)
+}
+
 // IsClosure selects the warnings with which the evaluator, a failed Wasm module and a tenant's grant close or drop requests.
 func IsClosure(c *snapshot.Code) bool {
 	return slices.Contains([]string{"CH-PROOF-015", "CH-PROOF-017", "CH-EXTEND-003", "CH-TENANT-601"}, c.ID)
