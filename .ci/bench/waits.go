@@ -55,7 +55,7 @@ func (r *results) measureWaits() {
 		r.measureWait("ingresses", chancery("check", ingresses...)...)
 		r.measureWait("nginx", chancery("check", withModule...)...)
 		r.measureWait("httproutes", chancery("check", routes)...)
-		r.measureWait("small-check", chancery("check", fewRoutes, "--envoy", *envoy)...)
+		r.measureWait("small-check", *binary, "check", fewRoutes, "--envoy", *envoy, "--state-dir", path("state"))
 		r.measureWait("envoy-version", *envoy, "--version")
 		if *release != "" {
 			r.measureWait("compile", chancery("compile", mappings, "-o", path("out"))...)

@@ -100,12 +100,15 @@ func runNotingServer(ctx context.Context, args []string, in io.Reader, out, errs
 	root.SetOut(out)
 	root.SetErr(errs)
 	defer env.Flush()
-	c, _, err := root.Find(rest)
+	c, flags, err := root.Find(rest)
 	isServer.Store(err == nil && slices.Contains(servers, c.Name()))
 	if isServer.Load() && env.OwnsStderr {
 		defer surviveClosedOutput()()
 	}
-	err = execute(ctx, env, root, isServer.Load())
+	err = cli.RejectRepeatedFlags(c, flags)
+	if err == nil {
+		err = execute(ctx, env, root, isServer.Load())
+	}
 	if err == nil {
 		return cli.ExitOK
 	}

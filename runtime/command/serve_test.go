@@ -303,7 +303,7 @@ func TestServe(t *testing.T) {
 		}
 	})
 	t.Run("port in use", func(t *testing.T) {
-		code, _, errs := call(t, "", s.args...)
+		code, _, errs := call(t, "", gatewaytest.WithOverrides(s.args)...)
 		if code != exitUsage || !strings.Contains(errs, "is in use by another program") || !strings.Contains(errs, "--health-port") {
 			t.Errorf("exit code %d: %s", code, errs)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/command"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
+	"github.com/chancery-gateway/chancery/runtime/internal/dev/gatewaytest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
@@ -16,7 +17,7 @@ import (
 
 func runCommand(t testing.TB, args ...string) (code int, stdout, stderr string) {
 	var out, errs bytes.Buffer
-	code = command.Run(t.Context(), append([]string{"chancery"}, args...), strings.NewReader(""), &out, &errs)
+	code = command.Run(t.Context(), append([]string{"chancery"}, gatewaytest.WithOverrides(args)...), strings.NewReader(""), &out, &errs)
 	return code, out.String(), errs.String()
 }
 

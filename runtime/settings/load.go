@@ -70,9 +70,12 @@ func AddFlags(flags *pflag.FlagSet) {
 		if d.Default != "" && !d.Bool {
 			usage += " (default " + d.Default + ")"
 		}
-		if d.Bool {
+		switch {
+		case d.Bool:
 			flags.Bool(d.Name, d.Default == "true", usage)
-		} else {
+		case d.Type() == "list":
+			flags.StringArray(d.Name, nil, usage)
+		default:
 			flags.String(d.Name, "", usage)
 		}
 	}
@@ -149,13 +152,21 @@ func find(v *viper.Viper, d *Definition, flags *pflag.FlagSet, file string, line
 	}
 	if f := flags.Lookup(d.Name); f != nil && f.Changed {
 		o.Source = "flag --" + d.Name
-		v.Set(d.Name, f.Value.String())
+		v.Set(d.Name, flagText(f))
 	}
 	o.Value = v.GetString(d.Name)
 	if b, ok := yamlBooleans[strings.ToLower(o.Value)]; ok && d.Bool && o.Source == fileSource {
 		o.Value = b
 	}
 	return o, nil
+}
+
+// flagText returns the value of a setting's flag. A repeated flag adds to a list.
+func flagText(f *pflag.Flag) string {
+	if list, isList := f.Value.(pflag.SliceValue); isList {
+		return strings.Join(list.GetSlice(), ",")
+	}
+	return f.Value.String()
 }
 
 // readFile merges the settings file into v. It returns the line of each key, the file's name and a problem for each unknown key.

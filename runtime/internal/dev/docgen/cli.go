@@ -114,7 +114,7 @@ func (p *page) flag(f *pflag.Flag) {
 // Settings returns the page of settings.
 func Settings() string {
 	p := newPage("Settings", "Each setting is read from the first of these sources that sets it:\n\n"+
-		"1. The flag, such as `--drain-time 30s`. Turn a boolean off with `--validator=false`.\n"+
+		"1. The flag, such as `--drain-time 30s`. A repeated flag adds to a list, and is otherwise an error. Turn a boolean off with `--validator=false`.\n"+
 		"2. Its environment variable, such as `CHANCERY_DRAIN_TIME`. An empty variable is ignored.\n"+
 		"3. The other variables in the table, most of which are [Emissary's](emissary.md#environment-variables).\n"+
 		"4. The key, such as `drain-time: 30s`, in `./"+settings.File+"` or in the file that `--config` or `CHANCERY_CONFIG` names.\n"+

@@ -28,7 +28,7 @@ func (p Ports) Args(command []string, more ...string) []string {
 		"--envoy-concurrency", "1",
 		"--shutdown-grace", "1s",
 	}
-	return slices.Concat(command, flags, more)
+	return WithOverrides(slices.Concat(command, flags, more))
 }
 
 // Probe returns the status of a health check, such as "check_alive", or 0 if there is no response.

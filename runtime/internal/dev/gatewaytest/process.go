@@ -42,7 +42,7 @@ type Process struct {
 func Run(t testing.TB, main Main, args []string, stdout io.Writer, log *Log) *Process {
 	// The test's own context would end before the cleanups that still need the server.
 	ctx, cancel := context.WithCancelCause(context.Background())
-	args = slices.Concat([]string{"chancery"}, args)
+	args = slices.Concat([]string{"chancery"}, WithOverrides(args))
 	p := watch(t, func() int { return main(ctx, args, strings.NewReader(""), stdout, log) })
 	p.cancel = cancel
 	t.Cleanup(func() {
@@ -56,6 +56,7 @@ func Run(t testing.TB, main Main, args []string, stdout io.Writer, log *Log) *Pr
 // order of the test's cleanups.
 func Exec(t testing.TB, cmd *exec.Cmd) *Process {
 	t.Helper()
+	cmd.Args = WithOverrides(cmd.Args)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
