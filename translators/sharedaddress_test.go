@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
@@ -361,67 +360,6 @@ func TestPropertiesOfSharedHosts(t *testing.T) {
 				if slices.Sort(domains); len(slices.Compact(slices.Clone(domains))) < len(domains) {
 					t.Fatalf("seed %d step %d: %s has the domains %q", seed, step, config.Name, domains)
 				}
-			}
-		}
-	}
-}
-
-// editsAmongMany returns a compiled site, and an edit of each kind for a version. Half of the HTTPRoutes have the host of an Ingress.
-func editsAmongMany(t testing.TB, ingresses int, shared, hasTLS bool) (compile func(string) func(), edits map[string]func(int) string) {
-	host := func(i int) string { return fmt.Sprintf("h%d.example.com", i) }
-	var site strings.Builder
-	site.WriteString(sharingBase())
-	if shared {
-		site.WriteString(sharingGateway("*.example.com"))
-	} else {
-		site.WriteString(mainGateway("", 9080, 9443, "*.example.com"))
-	}
-	ingress := func(i int, host, path string) string {
-		return strings.Replace(sharedIngress(fmt.Sprint("i", i), host, path, hasTLS), "secretName: cert", fmt.Sprint("secretName: c", i), 1)
-	}
-	for i := range ingresses {
-		site.WriteString(ingress(i, host(i), "/") + secretWithKey("app", fmt.Sprint("c", i)))
-	}
-	for i := range ingresses / 2 {
-		site.WriteString(sharedRoute(fmt.Sprint("r", i), toMain, host(ingresses*3/4+i), "/api"))
-	}
-	s, c := load(t, "in.yaml", site.String()), newSharingCompiler()
-	c.Compile(s)
-	compile = func(edit string) func() {
-		objects, _ := parse(t, "in.yaml", edit)
-		return func() {
-			s = s.Derive(objects, nil, nil)
-			c.Compile(s)
-		}
-	}
-	both := host(ingresses * 3 / 4)
-	return compile, map[string]func(int) string{
-		"IngressPath": func(v int) string {
-			return ingress(ingresses*3/4, both, fmt.Sprint("/v", v))
-		},
-		"IngressHost":   func(v int) string { return ingress(0, host(2*ingresses+v), "/") },
-		"HTTPRoutePath": func(v int) string { return sharedRoute("r0", toMain, both, fmt.Sprint("/api", v)) },
-		"HTTPRouteHost": func(v int) string { return sharedRoute("r1", toMain, host(-1-v), "/api") },
-	}
-}
-
-// BenchmarkSharedAddressEdit edits one object among 2,000 Ingresses and 1,000 HTTPRoutes, on separate and on shared ports.
-func BenchmarkSharedAddressEdit(b *testing.B) {
-	for _, hasTLS := range []bool{false, true} {
-		for _, shared := range []bool{false, true} {
-			compile, edits := editsAmongMany(b, 2000, shared, hasTLS)
-			for _, kind := range slices.Sorted(maps.Keys(edits)) {
-				b.Run(fmt.Sprintf("tls=%t/%s/shared=%t", hasTLS, kind, shared), func(b *testing.B) {
-					b.ReportAllocs()
-					var spent time.Duration
-					for version := 0; b.Loop(); version++ {
-						run := compile(edits[kind](version))
-						start := cpu()
-						run()
-						spent += cpu() - start
-					}
-					b.ReportMetric(spent.Seconds()*1000/float64(b.N), "cpu-ms/op")
-				})
 			}
 		}
 	}

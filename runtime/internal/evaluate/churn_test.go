@@ -73,16 +73,25 @@ type sharedCluster struct {
 	counts  *policies.Counts
 }
 
-func newSharedCluster(t testing.TB, withoutHistory bool) *sharedCluster {
+func defaultSettings(t testing.TB) *settings.Settings {
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	settings.AddFlags(flags)
 	s, err := settings.Load(flags)
 	if err != nil {
 		t.Fatal(err)
 	}
+	return s
+}
+
+func newEmptyCluster(t testing.TB, s *settings.Settings, withoutHistory bool) *sharedCluster {
 	c := &sharedCluster{t: t, objects: snapshot.Empty().Derive([]*snapshot.Object{snapshot.PodList()}, nil, nil)}
 	c.config = Config{Settings: s, Point: policy.PointCompile, Shared: &Shared{}, Admitting: func(a *policies.Admitter) { c.counts = a.Counts() }}
 	c.Compiler, c.Fallback = c.config.NewCompiler(), resume(FallbackOptions{Shared: c.config.Shared, DryRun: withoutHistory})
+	return c
+}
+
+func newSharedCluster(t testing.TB, withoutHistory bool) *sharedCluster {
+	c := newEmptyCluster(t, defaultSettings(t), withoutHistory)
 	c.put(line("GatewayClass", "/c", "controllerName: chancery.dev/gateway-controller") +
 		line("Gateway", "default/edge", "gatewayClassName: c, listeners: [{name: http, port: 8081, protocol: HTTP, allowedRoutes: {namespaces: {from: All}}}]") +
 		line("IngressClass", "/c", "controller: chancery.dev/ingress-controller") +
