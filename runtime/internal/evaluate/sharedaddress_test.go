@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
 	"github.com/chancery-gateway/chancery/translators/simulator/simtest"
 )
@@ -111,6 +112,20 @@ func cpuTime(b *testing.B) time.Duration {
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
+// changedRouteBytes returns the size of the route configurations that Envoy must load after an edit.
+func changedRouteBytes(before, after *translators.Result) (size int) {
+	versions := map[string]string{}
+	for _, r := range before.Resources[ir.TypeRouteConfig] {
+		versions[r.Name] = r.Version
+	}
+	for _, r := range after.Resources[ir.TypeRouteConfig] {
+		if versions[r.Name] != r.Version {
+			size += len(r.Value)
+		}
+	}
+	return size
+}
+
 func (s addressSite) benchmarkEdits(b *testing.B) {
 	c, both := s.start(b), siteHost(firstRouteHost)
 	version := 0
@@ -126,14 +141,18 @@ func (s addressSite) benchmarkEdits(b *testing.B) {
 		b.Run(edit.name, func(b *testing.B) {
 			b.ReportAllocs()
 			var spent time.Duration
+			last, changedBytes := c.evaluate(), 0
 			for b.Loop() {
 				version++
 				c.put(edit.object())
 				start := cpuTime(b)
-				c.evaluate()
+				result := c.evaluate()
 				spent += cpuTime(b) - start
+				changedBytes += changedRouteBytes(last, result)
+				last = result
 			}
 			b.ReportMetric(spent.Seconds()*1000/float64(b.N), "cpu-ms/op")
+			b.ReportMetric(float64(changedBytes)/1000/float64(b.N), "RDS-kB/op")
 		})
 	}
 }
