@@ -92,12 +92,13 @@ func (e *Emitter) routeConfig(rc *ir.RouteConfig, old *cachedResource[ir.RouteCo
 func (e *Emitter) encodeHosts(rc *ir.RouteConfig, prev, now *configState) (summary hostSummary) {
 	before := prev.hosts
 	for i, v := range rc.VirtualHosts {
-		for len(before) > 0 && before[0].src.Name < v.Name {
+		for len(before) > 0 && before[0].src != v && before[0].src.Name < v.Name {
 			before = before[1:]
 		}
 		var previous *cachedHost
 		if len(before) > 0 && before[0].src.Name == v.Name {
 			previous = before[0]
+			before = before[1:]
 		}
 		h := e.host(v, now.lostDomains[i], previous)
 		now.hosts[i], now.revisions[i] = h, h.list.revision

@@ -28,6 +28,8 @@ type cachedHost struct {
 	// assembled is the whole virtual host, as a slice of the last route configuration with guards or defaults that had it.
 	assembled     []byte
 	assembledFrom assemblyInputs
+	// lacksDomains is set if other virtual hosts have taken some of its domains. It is then not in the routeCache.
+	lacksDomains bool
 	// uses counts the route configurations that have the virtual host.
 	uses int
 }
@@ -91,10 +93,14 @@ func (e *Emitter) host(v *ir.VirtualHost, lostDomains []string, previous *cached
 	if len(lostDomains) > 0 {
 		domains := slices.DeleteFunc(slices.Clone(v.Domains), func(d string) bool { return slices.Contains(lostDomains, d) })
 		u := e.hostHead(v, domains, nil)
+		u.lacksDomains = true
 		u.list = e.routeList(v.Routes, hint)
 		return u
 	}
-	u := e.routeCache.hosts[v]
+	u := previous // After an edit, this saves a lookup for each of the other hosts.
+	if u == nil || u.src != v || u.lacksDomains || e.validation.isRejected(u.id) {
+		u = e.routeCache.hosts[v]
+	}
 	if u == nil || e.validation.isRejected(u.id) {
 		u = e.hostHead(v, v.Domains, e.routeCache.unchangedHead(previous, v))
 		e.routeCache.hosts[v] = u

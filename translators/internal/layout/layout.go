@@ -58,6 +58,16 @@ type arrangedConfig struct {
 	uses           hostUses
 	domains        domainIndex
 	hosts          map[string]*arrangedHost
+	// order is the last result of arrange.
+	order []*arrangedHost
+}
+
+// find returns the cached host with the name of v, or nil. It is usually at the same position as in the last call, which saves the lookup.
+func (a *arrangedConfig) find(v *ir.VirtualHost, position int) *arrangedHost {
+	if position < len(a.order) && a.order[position].split == v {
+		return a.order[position]
+	}
+	return a.hosts[v.Name]
 }
 
 // arrangedHost is one virtual host after the split.
@@ -112,7 +122,7 @@ func (l *Layout) config(c *ir.RouteConfig) *ir.RouteConfig {
 func (a *arrangedConfig) arrange(t *table) []*arrangedHost {
 	hosts := make([]*arrangedHost, 0, len(a.hosts))
 	add := func(source, split *ir.VirtualHost) {
-		h := a.hosts[split.Name]
+		h := a.find(split, len(hosts))
 		if h == nil || !sameHost(h.split, split) {
 			h = newArrangedHost(split)
 			if tenant := t.tenants.TenantOfDomains(split.Domains); tenant != "" {
@@ -125,7 +135,7 @@ func (a *arrangedConfig) arrange(t *table) []*arrangedHost {
 	joined, others := t.join(t.config.VirtualHosts, &a.uses)
 	samePorts := a.source != nil && a.source.IgnorePort == t.config.IgnorePort
 	for _, v := range others {
-		if h := a.hosts[v.Name]; h != nil && h.source == v && samePorts {
+		if h := a.find(v, len(hosts)); h != nil && h.source == v && samePorts {
 			hosts = append(hosts, h)
 		} else if whole := t.unsplit(v); whole != nil {
 			add(v, whole)
@@ -144,6 +154,7 @@ func (a *arrangedConfig) arrange(t *table) []*arrangedHost {
 			a.hosts[h.split.Name] = h
 		}
 	}
+	a.order = hosts
 	return hosts
 }
 
@@ -154,11 +165,12 @@ func reuse(last, c *ir.RouteConfig) *ir.RouteConfig {
 	}
 	before := last.VirtualHosts
 	for i, v := range c.VirtualHosts {
-		for len(before) > 1 && before[0].Name < v.Name {
+		for len(before) > 1 && before[0] != v && before[0].Name < v.Name {
 			before = before[1:]
 		}
 		if len(before) > 0 && sameHost(before[0], v) {
 			c.VirtualHosts[i] = before[0]
+			before = before[1:]
 		}
 	}
 	if last.IgnorePort == c.IgnorePort && slices.Equal(last.VirtualHosts, c.VirtualHosts) && slices.Equal(last.Origins, c.Origins) {
