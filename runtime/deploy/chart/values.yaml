@@ -22,21 +22,30 @@ mode: single
 
 # The control plane pods of split mode. Other pod values apply to both Deployments, except hostNetwork and lifecycle.
 controlPlane:
+  # The number of control plane pods. With more than one, and a podDisruptionBudget, at most one is evicted at a time.
   replicaCount: 2
   resources:
     requests:
+      # The CPU request of a control plane pod. The top-level resources do not apply to it.
       cpu: 200m
+      # The memory request of a control plane pod.
       memory: 300Mi
     limits:
+      # The memory limit of a control plane pod.
       memory: 1Gi
+  # The node labels that these pods require. The top-level nodeSelector does not apply to them.
   nodeSelector: {}
+  # The taints that these pods tolerate. The top-level tolerations do not apply to them.
   tolerations: []
+  # The affinity rules of these pods. The top-level affinity does not apply to them.
   affinity: {}
+  # null spreads these pods over zones and nodes, whatever the top-level value is. [] sets no constraints.
   topologySpreadConstraints: null
   # If set, replaces the top-level envRaw. Use it for credentials that the Envoy pods must not have.
   envRaw: []
-  # Added to the top-level lists.
+  # Volumes of these pods, in addition to the top-level volumes.
   volumes: []
+  # Mounts of the control plane's container, in addition to the top-level volumeMounts.
   volumeMounts: []
 
 # Further Envoy pods in split mode, each with a GatewayClass such as chancery-pool-NAME. See docs/reference/gateway-services.md#pools.
@@ -58,22 +67,27 @@ replicaCount: 3
 daemonSet: false
 
 image:
-  # The defaults are defaultImageRepository and the chart's appVersion.
+  # The repository of Chancery's image. The default is defaultImageRepository.
   repository: ""
+  # The image's tag. The default is the chart's appVersion.
   tag: ""
   # A complete image reference, which replaces the repository and the tag.
   fullImageOverride: ""
+  # The imagePullPolicy of Chancery's container.
   pullPolicy: IfNotPresent
+# The repository to use if image.repository is empty.
 defaultImageRepository: chancery
+# The Secrets for pulling the pods' images, such as [{name: registry}].
 imagePullSecrets: []
 
-# Environment variables: Emissary's settings and CHANCERY_*. Names in env are converted to upper case.
+# Environment variables of Chancery's container, such as CHANCERY_LOG_LEVEL. Names are converted to upper case. See
+# docs/reference/settings.md.
 env: {}
 # A list of variables, which may use valueFrom, or a template that renders to such a list.
 envRaw: []
 
-# Sets AMBASSADOR_NAMESPACE. The default is the pod's namespace.
 namespace:
+  # The namespace that Chancery treats as its own (AMBASSADOR_NAMESPACE). The default is the pod's namespace.
   name: ""
 
 # Tenant isolation: enforce, warn or strict. If it is empty, Chancery uses enforce. CHANCERY_TENANCY in env or envRaw takes precedence.
@@ -88,21 +102,31 @@ scope:
   # Watch only Chancery's namespace, with a Role for its objects. A small ClusterRole remains.
   singleNamespace: false
 
-# A second Deployment and Service with a different image or environment. With mixPods, the main Service selects both Deployments.
+# A second Deployment and Service with a different image or environment.
 canary:
+  # Create the canary's Deployment and Service, whose names end in -canary.
   enabled: false
+  # Let the main Service select the canary's pods too.
   mixPods: false
+  # The number of canary pods.
   replicaCount: 0
   image:
+    # The repository of the canary's image. The default is image.repository. image.fullImageOverride does not apply.
     repository: ""
+    # The tag of the canary's image. The default is image.tag.
     tag: ""
+  # If set, replaces the top-level envRaw in the canary's pods.
   envRaw: []
 
 # An IngressClass, by default with Emissary's name and behavior.
 ingressClassResource:
+  # Create this class and the class "chancery", unless they exist. With env.AMBASSADOR_ID, only this class is created.
   enabled: true
+  # The name of the class.
   name: ambassador
+  # Mark it as the cluster's default class, which Kubernetes gives to new Ingresses without a class.
   default: false
+  # The spec.controller of the class. See docs/reference/ingress.md.
   controllerValue: getambassador.io/ingress-controller
   # The chart also creates the class "chancery". With true, it adopts new Ingresses without a class, except on GKE. null adopts none,
   # and fails an upgrade that would stop serving one. See docs/reference/ingress.md#ingresses-without-a-class.
@@ -122,35 +146,52 @@ gatewayServiceAnnotations: []
 
 # A HorizontalPodAutoscaler for the pods that serve traffic.
 autoscaling:
+  # Create the autoscaler, which replaces replicaCount. It has no effect with daemonSet.
   enabled: false
+  # The lowest number of pods.
   minReplicas: 2
+  # The highest number of pods.
   maxReplicas: 5
-  # There is no memory target, because every pod holds the whole configuration.
+  # The autoscaler's targets. There is no memory target, because every pod holds the whole configuration.
   metrics:
   - type: Resource
     resource:
       name: cpu
       target: {type: Utilization, averageUtilization: 300}
+  # The autoscaler's spec.behavior, which limits how fast it scales up and down.
   behavior: {}
 
 # maxUnavailable takes precedence over minAvailable. null creates no budget, nor does minAvailable: 1 with a single replica.
 # A DaemonSet gets one only with an integer in minAvailable, because Kubernetes supports no other budget for it.
 podDisruptionBudget:
+  # The number or percentage of the pods that serve traffic that must remain available during an eviction.
   minAvailable: 1
 
 security:
+  # The securityContext of the pods. It can have any of Kubernetes' fields.
   podSecurityContext:
+    # Do not start a container that would run as root.
     runAsNonRoot: true
+    # The user ID of the containers' processes.
     runAsUser: 8888
+    # The primary group ID of the containers' processes.
     runAsGroup: 8888
+    # The group ID that owns the pod's volumes.
     fsGroup: 8888
+    # The seccomp profile, which limits the system calls of the containers.
     seccompProfile: {type: RuntimeDefault}
+  # The securityContext of Chancery's container. It can have any of Kubernetes' fields.
   containerSecurityContext:
+    # Let a process gain more privileges than its parent.
     allowPrivilegeEscalation: false
+    # Mount the image read-only. /tmp and /var/lib/chancery are writable volumes.
     readOnlyRootFilesystem: true
+    # The Linux capabilities to add and to drop.
     capabilities: {drop: [ALL]}
 
+# The pods' dnsPolicy. In split mode with hostNetwork, the Envoy pods get ClusterFirstWithHostNet in place of ClusterFirst.
 dnsPolicy: ClusterFirst
+# Run the pods that serve traffic in the node's network. Gateways then get no Services of their own.
 hostNetwork: false
 
 # DNS domain of the cluster's Services. If it is empty, Chancery uses the pod's search domain, and otherwise cluster.local.
@@ -163,11 +204,13 @@ jwksProxy: ""
 
 # The main Service. See docs/reference/gateway-services.md.
 service:
+  # The type of the Service: LoadBalancer, NodePort or ClusterIP.
   type: LoadBalancer
-  # Apply type, loadBalancerClass, loadBalancerSourceRanges and externalTrafficPolicy only to the Services of Gateways.
-  # The main Service, which serves Ingresses and Mappings, is then ClusterIP, so nodePort has no effect and loadBalancerIP is rejected.
+  # Apply type, loadBalancerClass, loadBalancerSourceRanges and externalTrafficPolicy only to the Services of Gateways. The main
+  # Service, which serves Ingresses, is then ClusterIP, so nodePort has no effect and loadBalancerIP is rejected.
   gatewaysOnly: false
-  # An entry can also set protocol, nodePort, appProtocol and the container's hostPort.
+  # The Service's ports, each with its targetPort in the pods. An entry can also set protocol, nodePort, appProtocol and the
+  # container's hostPort.
   ports:
   - name: http
     port: 80
@@ -178,45 +221,65 @@ service:
   # Chancery adds a UDP port for each port whose target is 8443. Do not list UDP 443 in ports: most tools then damage TCP 443.
   # See docs/reference/gateway-clients.md.
   http3: false
+  # Annotations of the Service, such as the settings of a cloud's load balancer. See also gatewayServiceAnnotations.
   annotations: {}
+  # Further labels of the Service.
   labels: {}
+  # If set, replaces the selector of the main and admin Services. The pods that serve traffic get these labels.
   selector: {}
+  # The name of the Service. The default is the release's full name.
   nameOverride: ""
+  # The load balancer implementation to use in place of the cluster's default.
   loadBalancerClass: ""
+  # The address to request for the load balancer, if its provider supports this field.
   loadBalancerIP: ""
+  # The client CIDR ranges that the load balancer admits. An empty list admits all.
   loadBalancerSourceRanges: []
   # If it is empty, a LoadBalancer gets Local, which keeps the client's address, except with replacesEmissary.
   # See docs/reference/client-address.md.
   externalTrafficPolicy: ""
+  # ClientIP sends the connections of one client address to the same pod.
   sessionAffinity: ""
+  # The duration of that affinity, such as {clientIP: {timeoutSeconds: 600}}.
   sessionAffinityConfig: {}
+  # Further addresses at which the nodes accept the Service's traffic.
   externalIPs: []
-  # With IPv6 or a dual-stack policy, Envoy listens on "::", which accepts both families.
+  # The Service's IP families, such as [IPv6]. With IPv6 or a dual-stack policy, Envoy listens on "::", which accepts both families.
   ipFamilies: []
+  # SingleStack, PreferDualStack or RequireDualStack.
   ipFamilyPolicy: ""
 
 # A Service for metrics. The probes do not need it.
 adminService:
+  # Create the Service, whose name ends in -admin. metrics.serviceMonitor and the pod of helm test need it.
   create: true
+  # The type of the Service. NodePort and LoadBalancer expose the metrics outside the cluster.
   type: ClusterIP
+  # The Service's port for the pods' port 8877.
   port: 8877
   # A port such as 8005 serves every tenant's objects to all pods, without authentication. 0 keeps it closed, also on the pods.
   snapshotPort: 0
+  # The node port for that port, if the type is NodePort. null lets Kubernetes choose.
   nodePort: null
+  # Annotations of the Service.
   annotations: {}
+  # The address to request, if the type is LoadBalancer.
   loadBalancerIP: ""
+  # The client CIDR ranges to admit, if the type is LoadBalancer. An empty list admits all.
   loadBalancerSourceRanges: []
 
 # Limits the connections to the pods. It admits the ports of service.ports, of Gateways' Services and of the webhooks.
 networkPolicy:
+  # Create the NetworkPolicy. It does not limit outgoing connections.
   enabled: false
   # The peers that may reach port 8877 (probes and metrics), and 8005 if it is open. Add a load balancer
   # that probes the pods on 8877. The kubelet needs no entry.
   adminFrom: []
-  # Further ingress rules, such as for the port of a Listener that service.ports does not list.
+  # Further ingress rules, such as for a listener's port that service.ports does not list.
   extraIngress: []
 
 rbac:
+  # Create the roles and bindings of Chancery, of tenants and of platformReaders.
   create: true
   # true adds the roles NAME-tenant-view and NAME-tenant-edit to Kubernetes' view, edit and admin, and false adds nothing.
   # null adds only RoutePolicies to edit and admin, and nothing with AMBASSADOR_ID, singleNamespace or replacesEmissary.
@@ -229,65 +292,98 @@ rbac:
   nameOverride: ""
 
 serviceAccount:
+  # Create Chancery's ServiceAccount, and in split mode a second one without a token for the Envoy pods.
   create: true
+  # The name of Chancery's ServiceAccount. The default is the release's full name, or "default" if create is false.
   name: ""
+  # Annotations of that ServiceAccount, if the chart creates it.
   annotations: {}
 
+# The strategy of the Deployment that serves traffic, or the updateStrategy of the DaemonSet. It can also have rollingUpdate.
 deploymentStrategy:
+  # RollingUpdate, Recreate (only for a Deployment) or OnDelete (only for a DaemonSet).
   type: RollingUpdate
-# The progressDeadlineSeconds of the Deployments.
 progressDeadlines:
+  # The progressDeadlineSeconds of the Deployments, after which Kubernetes reports a rollout without progress as failed.
   ambassador: 600
+# The pods' restartPolicy. Kubernetes accepts only Always, which is its default.
 restartPolicy: ""
 # Must exceed CHANCERY_SHUTDOWN_DELAY (30s) plus CHANCERY_SHUTDOWN_GRACE (30s). Unless you set that delay, the chart raises a shorter period.
 terminationGracePeriodSeconds: 65
+# The postStart and preStop hooks of the container that serves traffic.
 lifecycle: {}
 
+# Containers that run before Chancery starts.
 initContainers: []
 # Further containers of the pods.
 sidecarContainers: []
+# Further volumes of the pods.
 volumes: []
+# Further mounts of Chancery's container.
 volumeMounts: []
-# Templates that render to additional list items.
+# A template that renders to further items of volumes.
 volumesRaw: ""
+# A template that renders to further items of volumeMounts.
 volumeMountsRaw: ""
 
-# Probe settings other than httpGet.
+# The liveness probe's settings other than httpGet. null removes the probe.
 livenessProbe:
+  # The seconds between two checks.
   periodSeconds: 5
+  # The seconds after which a check fails.
   timeoutSeconds: 2
+  # The number of consecutive failures after which the container is restarted.
   failureThreshold: 3
+# The readiness probe's settings other than httpGet. null removes the probe.
 readinessProbe:
+  # The seconds between two checks.
   periodSeconds: 3
+  # The seconds after which a check fails.
   timeoutSeconds: 2
-# Allows for a slow API server at startup.
+# The startup probe's settings other than httpGet. It allows for a slow API server at startup. null removes the probe.
 startupProbe:
+  # The seconds between two checks.
   periodSeconds: 2
+  # The number of failures after which a container that has not started is restarted.
   failureThreshold: 30
 
+# Further labels of the pods.
 podLabels: {}
+# Annotations of the pods. The defaults are for a Prometheus that discovers pods by their annotations.
 podAnnotations:
+  # Whether that Prometheus scrapes the pods.
   prometheus.io/scrape: "true"
+  # The port of the metrics.
   prometheus.io/port: "8877"
+  # The path of the metrics.
   prometheus.io/path: /metrics
+# Further labels of the Deployments or the DaemonSet, but not of their pods.
 deploymentLabels: {}
+# Annotations of the Deployments or the DaemonSet, but not of their pods.
 deploymentAnnotations: {}
 
 # The limit suits 2,000 hosts that share a certificate, but not as many certificates. docs/performance.md#sizing has the figures.
 resources:
   requests:
+    # The CPU request of the container that serves traffic. The autoscaler's utilization target is a percentage of it.
     cpu: 200m
+    # The memory request of that container.
     memory: 300Mi
   limits:
+    # The memory limit of that container. By default, Envoy's heap may use three quarters of it.
     memory: 1536Mi
 
 # Do not end idle connections and large or silent streams when Envoy's heap is full, and reject requests at 98% of its limit.
 # One team can then fill the heap for all. See docs/performance.md#when-one-team-fills-the-heap.
 keepStalledStreams: false
 
+# The PriorityClass of the pods.
 priorityClassName: ""
+# The node labels that the pods that serve traffic require.
 nodeSelector: {}
+# The taints that the pods that serve traffic tolerate.
 tolerations: []
+# The affinity rules of the pods that serve traffic.
 affinity: {}
 # null spreads the pods over zones and nodes, as far as the cluster has them. [] sets no constraints.
 topologySpreadConstraints: null
@@ -307,6 +403,7 @@ ambassadorConfig: ""
 
 # Serves the Ingresses of ingress-nginx with their annotations. See docs/reference/ingress-nginx.md.
 ingressNginx:
+  # Load the image's Wasm module for the annotations, and adopt the classes.
   enabled: false
   # The IngressClasses to adopt. Only the default can be combined with the variable CHANCERY_ADOPT_INGRESS_CLASSES.
   classes: [nginx]
@@ -321,6 +418,7 @@ ingressNginx:
 
 # Applies the policies, Backends and HTTPRouteFilters of Envoy Gateway. See docs/reference/envoy-gateway.md.
 envoyGateway:
+  # Load the image's Wasm module for these kinds, and grant read access to them.
   enabled: false
   # The GatewayClasses of Envoy Gateway to adopt, such as [eg].
   # The admission webhook receives SecurityPolicies and BackendTrafficPolicies once no class is adopted.
@@ -332,16 +430,18 @@ envoyGateway:
   # The EnvoyExtensionPolicies and EnvoyPatchPolicies that limit no access, as NAMESPACE/NAME. Any other one closes its routes.
   harmlessExtensions: []
 
-# The Module resource "ambassador". Every key except "enabled" goes into spec.config. It is not created if one is already in use.
+# Emissary's Module resource "ambassador". Every key except "enabled" goes into spec.config. It is not created if one is already in
+# use.
 module:
   # null creates it if the cluster has Emissary's CRDs. Without them, any other key that you set fails the installation.
   enabled: null
   diagnostics:
+    # Add a route to the diagnostics page on the traffic ports. The page shows every tenant's routes.
     enabled: false
     # Serve the diagnostics page, which shows every tenant's routes, to other machines on port 8877.
     allow_non_local: false
 
-# Listeners for HTTP on 8080 and HTTPS on 8443.
+# Create Emissary's Listeners for HTTP on 8080 and HTTPS on 8443, which Mappings need. Ingresses and Gateways do not need them.
 createDefaultListeners: false
 # Create the Namespace object, unless it has another owner.
 createNamespace: false
@@ -349,26 +449,38 @@ createNamespace: false
 # Create Emissary's KubernetesEndpointResolver or ConsulResolver for Mappings.
 resolvers:
   endpoint:
+    # Create a KubernetesEndpointResolver, unless one of that name exists.
     create: false
+    # Its name, for the field resolver of a Mapping.
     name: endpoint
   consul:
+    # Create a ConsulResolver, unless one of that name exists.
     create: false
+    # Its name, for the field resolver of a Mapping.
     name: consul-dc1
+    # Its spec, such as {address: "consul-server:8500", datacenter: dc1}.
     spec: {}
 
 metrics:
-  # A ServiceMonitor for the Prometheus operator. Its selector holds the labels by which Prometheus selects it.
+  # A ServiceMonitor for the Prometheus operator.
   serviceMonitor:
+    # Create the ServiceMonitor. It needs the operator's CRDs and adminService.create.
     enabled: false
+    # The time between two scrapes, such as 30s. The default is that of Prometheus.
     interval: ""
+    # The time limit of a scrape, such as 10s. The default is that of Prometheus.
     scrapeTimeout: ""
     # URL parameters of the scrape. {usedonly: ["true"]} omits the statistics that Envoy has never updated.
     params: {}
+    # Rules that drop or relabel series before Prometheus stores them.
     metricRelabelings: []
+    # Labels of the ServiceMonitor, by which Prometheus selects it.
     selector: {}
   # monitoring/alerts.yaml as a PrometheusRule.
   prometheusRule:
+    # Create the PrometheusRule. It needs the Prometheus operator's CRDs.
     enabled: false
+    # Labels of the PrometheusRule, by which Prometheus selects it.
     labels: {}
     # Add monitoring/tenant-alerts.yaml: the alerts about one tenant, with the labels audience and tenant.
     tenantAlerts: false
@@ -376,7 +488,9 @@ metrics:
     runbookURL: ""
   # monitoring/dashboard.json in a ConfigMap, for Grafana's dashboard sidecar.
   dashboard:
+    # Create the ConfigMap.
     enabled: false
+    # Labels of the ConfigMap, by which the sidecar finds it.
     labels: {grafana_dashboard: "1"}
     # The dashboard's URL in your Grafana. The diagnostics page links to it where it has no request counts, as in split mode.
     url: ""
@@ -391,16 +505,19 @@ routeMetrics: false
 # Make each Envoy prefer the endpoints in its own zone, for Services with a trafficDistribution. See docs/reference/backends.md.
 zoneRouting: false
 
-# Serve Ingresses and Mappings to a load balancer that sends no TLS server name. See docs/guides/load-balancer.md.
+# Serve the hosts outside Gateways, such as those of Ingresses, to a load balancer that sends no TLS server name. See docs/guides/load-balancer.md.
 serveWithoutSNI: false
 
 # A pod for `helm test` that checks readiness.
 test:
+  # Add the pod to the release. It needs adminService.create.
   enabled: false
+  # The pod's image, which must have wget.
   image: busybox
 
 # The admission webhook checks objects when they are applied. It rejects invalid ones, except for a new guard.
 admissionWebhook:
+  # Run the webhook on port 9443, and register it with the API server.
   create: true
   # While the webhook is unreachable, Ignore stores objects without a review. Fail rejects creations and updates outside the
   # platform's namespaces and kube-system. See docs/reference/admission-webhook.md.
@@ -409,6 +526,7 @@ admissionWebhook:
 # Chancery's own CRDs, in the group chancery.dev. Uninstalling keeps them and their objects. CRDs that were applied by hand or
 # belong to another release are not changed.
 ownDefinitions:
+  # Install and upgrade the CRDs with the release.
   create: true
 
 # Deny the deletion of Chancery's namespace and of its own CRDs while the release is installed. Either would delete guards while
@@ -420,6 +538,7 @@ deletionProtection: true
 # Chancery then points them to its Service. A conversion request can fail at the moment a pod exits. emissary-apiext avoids
 # this by leaving its Service first.
 apiext:
+  # Run the conversion webhook on port 9444, behind the Service chancery-apiext.
   inProcess: false
 
 # The names of Secrets in the pods' namespace, for the sources in env.CHANCERY_POLICIES. See docs/guides/policy-registry.md.
