@@ -16,7 +16,7 @@ import (
 const helpWidth = 120
 
 // settingsPointer replaces the list of settings in the help of the commands that do not serve.
-const settingsPointer = `Each setting is a flag too. See "chancery serve --help" for descriptions and "chancery settings" for current values.`
+const settingsPointer = `Each setting is a flag too. See "chancery entrypoint --help" for descriptions and "chancery settings" for values.`
 
 // tasks are the sections of the root command's help, with their commands in the order in which a new user needs them.
 // Cobra lists all other commands under "Additional Commands".
@@ -73,7 +73,7 @@ func usageTemplate(standard string) string {
 	).Replace(standard)
 }
 
-// settingsUsage formats the settings by subject, with their types and defaults.
+// settingsUsage formats the settings that a server reads by subject, with their types and defaults.
 func settingsUsage(c *cobra.Command) string {
 	var b strings.Builder
 	for i, group := range settings.Groups() {
@@ -82,9 +82,13 @@ func settingsUsage(c *cobra.Command) string {
 			flags.AddFlag(c.Flag("config"))
 		}
 		for _, d := range group.Settings {
-			flags.Var(helpValue{d}, d.Name, d.Usage)
+			if listsSetting(c, d) {
+				flags.Var(helpValue{d}, d.FlagName(), d.Usage)
+			}
 		}
-		b.WriteString(group.Title + ":\n" + flags.FlagUsagesWrapped(helpWidth) + "\n")
+		if flags.HasFlags() {
+			b.WriteString(group.Title + ":\n" + flags.FlagUsagesWrapped(helpWidth) + "\n")
+		}
 	}
 	return strings.TrimSpace(b.String())
 }
@@ -103,10 +107,10 @@ var flagGroups = []struct{ title, names string }{
 	{"Flux and Argo CD", "destination follow helm local-copy offline"},
 	{"Live clusters", "cluster context kubeconfig"},
 	{"Other flags", "admission-review baseline baseline-policies help timings"},
-	{"Related settings", ""}, // flagsUsage fills the last group with namedSettings.
+	{"Settings", ""}, // flagsUsage fills the last group from listedSettings.
 }
 
-// flagsUsage formats a command's own flags, the settings that most of its users need, and those that its help names.
+// flagsUsage formats a command's own flags. Unless settingsUsage follows, it adds the command's settings.
 func flagsUsage(c *cobra.Command) string {
 	groups := make([]pflag.FlagSet, len(flagGroups))
 	readsRepositories := c.Flag("follow") != nil
@@ -123,13 +127,12 @@ func flagsUsage(c *cobra.Command) string {
 		}
 		groups[group].AddFlag(&shown)
 	})
-	common := commonSettings(c)
-	for _, name := range common {
+	for _, name := range commonSettings(c) {
 		groups[0].AddFlag(c.Flag(name))
 	}
-	for _, d := range namedSettings(c) {
-		if !slices.Contains(common, d.Name) {
-			groups[len(groups)-1].Var(helpValue{d}, d.Name, d.Usage)
+	for _, d := range settings.Definitions() {
+		if c.Annotations[cli.SettingsHelp] == "" && listsSetting(c, d) {
+			groups[len(groups)-1].Var(helpValue{d}, d.FlagName(), d.Usage)
 		}
 	}
 	var b strings.Builder
@@ -153,20 +156,44 @@ func commonSettings(c *cobra.Command) []string {
 	return []string{"envoy", "modules", "namespace", "policies"}
 }
 
-// namedSettings returns the settings that a command's description, examples or flags name.
-func namedSettings(c *cobra.Command) (named []*settings.Definition) {
-	if c.Annotations[cli.SettingsHelp] != "" { // Its help lists every setting.
-		return nil
+// installationSettings describe the installation that a command checks files for.
+const installationSettings = "adopt-gateway-classes adopt-ingress-classes gateway-service-template platform-namespaces tenancy"
+
+// listedSettings are the settings in the help of each command, in addition to its commonSettings. Every command accepts all others too.
+var listedSettings = map[string]string{
+	"apiext":          "log-format log-level",
+	"check":           installationSettings + " certs-single-namespace cluster-domain policy-key",
+	"module push":     "source-ca",
+	"module reload":   "health-port state-dir",
+	"module reset":    "health-port state-dir",
+	"module rollback": "health-port state-dir",
+	"module verify":   "module-keys",
+	"policy audit":    "policies",
+	"policy explain":  "policies",
+	"policy push":     "source-ca",
+	"policy rollback": "health-port state-dir",
+	"proxy": `admin-port defer-backend-stats dogstatsd drain-time envoy envoy-base-id envoy-concurrency envoy-environment envoy-log-level
+		envoy-max-heap-mib fleet-ca fleet-certificate fleet-key health-address health-family health-port incremental-listeners
+		keep-stalled-streams log-format log-level max-connections node-name pool ready-port shutdown-delay shutdown-grace
+		statsd statsd-entity-id statsd-flush-interval statsd-host statsd-port zone`,
+	"replay": installationSettings,
+	"status": "health-port namespace",
+}
+
+// unlistedSettings are the settings that a control plane does not read. Its help lists all others.
+var unlistedSettings = map[string]string{
+	"entrypoint": "pool",
+	"serve": `apiext-address apiext-service config-dir fleet-service pool publish-addresses publish-service snapshot-address
+		snapshot-external-address webhook-address webhook-configuration`,
+}
+
+// listsSetting reports whether the help of a command has a setting.
+func listsSetting(c *cobra.Command, d *settings.Definition) bool {
+	command := strings.TrimPrefix(c.CommandPath(), c.Root().Name()+" ")
+	if unlisted, isControlPlane := unlistedSettings[command]; isControlPlane {
+		return !slices.Contains(strings.Fields(unlisted), d.FlagName())
 	}
-	text := c.Long + "\n" + c.Example + "\n" + c.LocalNonPersistentFlags().FlagUsages()
-	words := strings.FieldsFunc(text, func(r rune) bool { return r != '-' && !unicode.IsLetter(r) && !unicode.IsDigit(r) })
-	for _, d := range settings.Definitions() {
-		isInherited := c.InheritedFlags().Lookup(d.Name) != nil // kubestatus has its own --namespace.
-		if isInherited && slices.Contains(words, "--"+d.Name) {
-			named = append(named, d)
-		}
-	}
-	return named
+	return slices.Contains(strings.Fields(listedSettings[command]), d.FlagName())
 }
 
 // wrapText breaks the lines that exceed helpWidth. The rest of a line joins the next one if that continues its sentence.

@@ -40,13 +40,8 @@ func TestSettingsAreFlagsOfTheRootCommand(t *testing.T) {
 
 func TestHelpGroupsSettings(t *testing.T) {
 	quiet(t)
-	for _, command := range []string{"serve", "entrypoint", "proxy"} {
-		_, out, _ := call(t, "", append(strings.Fields(command), "--help")...)
-		for _, d := range settings.Definitions() {
-			if n := strings.Count(out, "\n      --"+d.Name+" "); n != 1 {
-				t.Errorf("%q lists --%s %d times", command, d.Name, n)
-			}
-		}
+	for _, command := range []string{"serve", "entrypoint"} {
+		_, out, _ := call(t, "", command, "--help")
 		for want, title := range map[string]string{
 			"--config file": "General", "--state-dir directory": "General", "--bind-address ip ": "Routing",
 			"--drain-time duration": "Envoy", "(default 8001)": "Envoy", "--envoy-max-heap-mib int": "Client limits",
@@ -114,10 +109,53 @@ func TestHelpListsTheSettingsThatACommandUses(t *testing.T) {
 		{"module verify", "module-keys", 1},
 		{"policy rollback", "state-dir", 1},
 		{"kubestatus", "label-selector", 1},
+		{"check", "platform-namespaces", 1},
+		{"serve", "platform-namespaces", 1},
+		{"serve", "policy-namespaces", 0},
+		{"serve", "webhook-address", 0},
+		{"entrypoint", "webhook-address", 1},
+		{"entrypoint", "pool", 0},
+		{"proxy", "pool", 1},
+		{"proxy", "policies", 0},
+		{"policy sign", "policies", 0},
+		{"apiext", "apiext-address", 0},
 	} {
 		_, out, _ := call(t, "", append(strings.Fields(c.command), "--help")...)
 		if got := len(regexp.MustCompile(`(?m)^  (-\w,|   ) --`+c.flag+" ").FindAllString(out, -1)); got != c.want {
 			t.Errorf("%s lists --%s %d times, want %d:\n%s", c.command, c.flag, got, c.want, out)
 		}
 	}
+}
+
+func TestEverySettingIsInTheHelpOfAServer(t *testing.T) {
+	quiet(t)
+	_, entrypoint, _ := call(t, "", "entrypoint", "--help")
+	_, proxy, _ := call(t, "", "proxy", "--help")
+	for _, d := range settings.Definitions() {
+		if !strings.Contains(entrypoint+proxy, "\n      --"+d.FlagName()+" ") {
+			t.Errorf("neither entrypoint nor proxy lists --%s", d.FlagName())
+		}
+	}
+}
+
+func TestHelpTablesNameExistingCommandsAndSettings(t *testing.T) {
+	t.Parallel()
+	root := rootCommand(new(cli.Env))
+	for _, table := range []map[string]string{listedSettings, unlistedSettings} {
+		for command, names := range table {
+			if c, _, _ := root.Find(strings.Fields(command)); c.CommandPath() != "chancery "+command {
+				t.Errorf("there is no command %q", command)
+			}
+			for name := range strings.FieldsSeq(names) {
+				if root.Flag(name) == nil {
+					t.Errorf("%s: there is no setting %q", command, name)
+				}
+			}
+		}
+	}
+}
+
+func TestFlagsThatTheHelpOmitsStillWork(t *testing.T) {
+	quiet(t)
+	expectCommand(t, "", "settings --policy-namespaces infra --pool internal", exitOK, "infra", "internal")
 }

@@ -19,7 +19,7 @@ func settingsCommand(env *cli.Env) *cobra.Command {
 		Long: `Shows every setting with its effective value and its source: a flag, an environment variable,
 chancery.yaml with its line, or the default. The first of these that sets it wins.`,
 		Example: `  chancery settings
-  AMBASSADOR_DRAIN_TIME=30 chancery settings
+  CHANCERY_DRAIN_TIME=30s chancery settings
   chancery settings --config prod.yaml --format json`,
 		Args: cli.ArgRange(0, 0, ""),
 		RunE: func(*cobra.Command, []string) error {

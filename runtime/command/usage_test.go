@@ -11,7 +11,7 @@ func TestHelpShowsOwnFlags(t *testing.T) {
 	quiet(t)
 	for command, all := range map[string]bool{"": false, "serve": true, "entrypoint": true, "check": false, "status": false, "policy test": false, "module run": false} {
 		_, out, _ := call(t, "", append(strings.Fields(command), "--help")...)
-		if strings.Contains(out, "--drain-time") != all || strings.Contains(out, `See "chancery serve --help"`) == all || strings.Contains(out, "Global Flags") {
+		if strings.Contains(out, "--drain-time") != all || strings.Contains(out, `See "chancery entrypoint --help"`) == all || strings.Contains(out, "Global Flags") {
 			t.Errorf("%q shows\n%s", command, out)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 func init() {
 	register(text("envoy-environment", "", "Comma-separated `list` of additional environment variables that Envoy inherits. Any route author can read them.",
 		func(s *Settings) *string { return &s.EnvoyEnvironment }))
-	register(flag("publish-diagnostics", "Serve the diagnostics page to other machines, on the health port and on every Host. A diagnostics key in the Module resource takes precedence.",
+	register(flag("publish-diagnostics", "Serve the diagnostics page to other machines, on the health port and on every host outside Gateways. With Emissary's Module resource, its key diagnostics takes precedence.",
 		func(s *Settings) *bool { return &s.PublishDiagnostics }))
 }
 

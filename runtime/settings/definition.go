@@ -36,7 +36,7 @@ type Variable struct {
 
 // definitions in the order in which `settings` prints them.
 var definitions = []*Definition{
-	text("ambassador-id", "default", "Process only objects with this ambassador_id.", func(s *Settings) *string { return &s.AmbassadorID }, "AMBASSADOR_ID"),
+	text("ambassador-id", "default", "ID of this installation, if a cluster has several. It ignores the routes and classes of other IDs.", func(s *Settings) *string { return &s.AmbassadorID }, "AMBASSADOR_ID"),
 	text("namespace", "default", "Namespace that Chancery runs in. With --cluster, a tenant passes its own namespace instead.", func(s *Settings) *string { return &s.Namespace }, "AMBASSADOR_NAMESPACE"),
 	flag("single-namespace", "Read objects only from Chancery's namespace.", func(s *Settings) *bool { return &s.SingleNamespace }, Variable{"AMBASSADOR_SINGLE_NAMESPACE", anyText}),
 	flag("certs-single-namespace", "Read Secrets only from Chancery's namespace.", func(s *Settings) *bool { return &s.CertsSingleNamespace }, Variable{"AMBASSADOR_CERTS_SINGLE_NAMESPACE", anyText}),
@@ -49,7 +49,7 @@ var definitions = []*Definition{
 	optionalHostPort("webhook-address", "Listen address of the admission webhook, such as 0.0.0.0:9443. Disabled if unset.", func(s *Settings) *string { return &s.WebhookAddress }),
 	optionalHostPort("apiext-address", "Listen address of the conversion webhook, such as 0.0.0.0:9444. Disabled if unset. Requires the RBAC rules and Service in beside.yaml.", func(s *Settings) *string { return &s.ApiextAddress }),
 	text("apiext-service", "chancery-apiext", "Service in Chancery's namespace that routes to --apiext-address.", func(s *Settings) *string { return &s.ApiextService }),
-	address("bind-address", "0.0.0.0", "Address that every Listener binds to. :: accepts IPv6 and IPv4.", func(s *Settings) *string { return &s.BindAddress }, "AMBASSADOR_ENVOY_BIND_ADDRESS"),
+	address("bind-address", "0.0.0.0", "Address that every listener binds to. :: accepts IPv6 and IPv4.", func(s *Settings) *string { return &s.BindAddress }, "AMBASSADOR_ENVOY_BIND_ADDRESS"),
 	flag("disable-strict-label-selectors", "Attach a Mapping to a Host if the hostname or any label matches.", func(s *Settings) *bool { return &s.LooseLabelSelectors }, Variable{Name: "DISABLE_STRICT_LABEL_SELECTORS"}),
 
 	text("envoy", "", "Envoy binary `path`, or \"none\". If unset, PATH and the repository's .cache/venv are searched.", func(s *Settings) *string { return &s.Envoy }),
@@ -65,9 +65,9 @@ var definitions = []*Definition{
 
 	loopback("ads-address", "127.0.0.1:8003", "Loopback address of the xDS server.", func(s *Settings) *string { return &s.ADSAddress }),
 	optionalHostPort("fleet-address", "Listen address for xDS over mutual TLS, for remote Envoy proxies. Disabled if unset.", func(s *Settings) *string { return &s.FleetAddress }),
-	text("fleet-certificate", "", "PEM `file` with the server certificate for --fleet-address.", func(s *Settings) *string { return &s.FleetCertificate }),
+	text("fleet-certificate", "", "PEM `file` with the server certificate for --fleet-address, or with the client certificate of the proxy command.", func(s *Settings) *string { return &s.FleetCertificate }),
 	text("fleet-key", "", "PEM `file` with the private key for --fleet-certificate.", func(s *Settings) *string { return &s.FleetKey }),
-	text("fleet-ca", "", "PEM `file` with the CAs that sign the client certificates of remote Envoy proxies.", func(s *Settings) *string { return &s.FleetCA }),
+	text("fleet-ca", "", "PEM `file` with the CAs that sign the client certificates of remote Envoy proxies, or for the proxy command the control plane's certificate.", func(s *Settings) *string { return &s.FleetCA }),
 	number("admin-port", "8001", "Loopback `port` of Envoy's admin interface.", 1, 65535, func(s *Settings) *int { return &s.AdminPort }),
 	number("ready-port", "8006", "Loopback `port` of Envoy's ready listener.", 1, 65535, func(s *Settings) *int { return &s.ReadyPort }, Variable{"AMBASSADOR_READY_PORT", readyPort}),
 	address("health-address", "0.0.0.0", "Listen address for health checks, diagnostics and metrics.", func(s *Settings) *string { return &s.HealthAddress }, "AMBASSADOR_HEALTHCHECK_BIND_ADDRESS"),
@@ -90,7 +90,7 @@ var definitions = []*Definition{
 	text("policies", "", "Comma-separated `list` of policy sources: .rego files, directories, archives, OPA bundles, OCI layouts or URLs.", func(s *Settings) *string { return &s.Policies }),
 	text("policy-key", "", "PEM `file` with the public keys that verify policy signatures. Any of them is accepted, and a running gateway follows changes of the file.", func(s *Settings) *string { return &s.PolicyKey }),
 	text("policy-key-id", "chancery", "ID of the key that signs the policies.", func(s *Settings) *string { return &s.PolicyKeyID }),
-	text("policy-namespaces", "", "Comma-separated `list` of platform namespaces, in addition to Chancery's own. Their Policy and PolicyException objects apply to all tenants. Another name for it is platform-namespaces.", func(s *Settings) *string { return &s.PolicyNamespaces }, "CHANCERY_PLATFORM_NAMESPACES"),
+	text("policy-namespaces", "", "Comma-separated `list` of platform namespaces, in addition to Chancery's own. Their Policy and PolicyException objects apply to all tenants. Its names are platform-namespaces and policy-namespaces.", func(s *Settings) *string { return &s.PolicyNamespaces }, "CHANCERY_PLATFORM_NAMESPACES"),
 	text("policy-log", "", "Decision log `file`. Each change of a policy decision is appended as a JSON line.", func(s *Settings) *string { return &s.PolicyLog }),
 	text("policy-log-mask", "", "Comma-separated `list` of decision log fields to redact: object, tenant, message, path.", func(s *Settings) *string { return &s.PolicyLogMask }),
 

@@ -33,7 +33,7 @@ func init() {
 		func(s *Settings) *string { return &s.Pool }))
 	register(flag("external-name-backends", "Let Gateway API routes use ExternalName Services and backends of custom kinds. These can point at other namespaces without a ReferenceGrant (CVE-2021-25740).",
 		func(s *Settings) *bool { return &s.ExternalNameBackends }))
-	register(flag("default-listeners", "Listen on 8080 and 8443 while there is an Ingress to serve and no Listener on either port.",
+	register(flag("default-listeners", "Listen on 8080 and 8443 while there is an Ingress to serve, unless the input declares its own listener for Ingresses on either port.",
 		func(s *Settings) *bool { return &s.DefaultListeners }))
 }
 

@@ -15,15 +15,15 @@ type Group struct {
 // subjects assigns settings to groups. The longest matching name prefix decides, so a new setting joins its relatives.
 var subjects = []struct{ title, prefixes string }{
 	{"General", ""},
-	{"Routing", "adopt- bind- default- disable-strict- emissary- gateway- ingress- ipv6- istio- jwks- knative- publish-diagnostics"},
+	{"Routing", "adopt- bind- default- gateway- ingress- ipv6- istio- jwks- knative- publish-diagnostics"},
 	{"Policies and tenants", "polic tenan source- max-withdrawn-"},
 	{"Wasm modules", "module"},
 	{"Envoy", "envoy admin- ready- drain- incremental- shared-route- shutdown-"},
 	{"Client limits", "max- request- tls- envoy-max- keep-stalled-"},
 	{"Validation and xDS", "validator require-validator reconfig- fast- ads- fleet- control-plane-"},
-	{"Kubernetes", "single- certs- cluster-domain label- field- update-status publish- webhook- apiext- config-dir"},
-	{"Emissary snapshots", "snapshot- accept-snapshots cluster-id"},
+	{"Kubernetes", "single- certs- cluster-domain label- field- update-status publish- webhook- config-dir"},
 	{"Health, metrics and logs", "health- log- statsd dogstatsd"},
+	{"Only for Emissary's resources and tools", "accept-snapshots apiext- cluster-id disable-strict- emissary- snapshot-"},
 }
 
 // Groups returns every setting by subject, sorted by name within each group.

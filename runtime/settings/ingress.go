@@ -11,7 +11,7 @@ func init() {
 	register(text("adopt-ingress-classes", "", "Comma-separated `list` of other controllers' Ingress classes to serve too, such as nginx. The status of their Ingresses is not written.",
 		func(s *Settings) *string { return &s.AdoptIngressClasses }))
 	register(&Definition{Name: "default-certificate", Want: "a Secret such as ingress/default-tls",
-		Usage: "The Secret, as namespace/name, for the TLS connections of hosts without a certificate. It applies to the Ingress rules whose names no Host resource covers.",
+		Usage: "The Secret, as namespace/name, for the TLS connections of hosts without a certificate. It applies to Ingress rules, unless one of Emissary's Hosts covers their name.",
 		read: func(s *Settings, v string) error {
 			if namespace, name, _ := strings.Cut(v, "/"); v != "" && (namespace == "" || name == "" || strings.Contains(name, "/")) {
 				return errors.New("is not a valid reference to a Secret")
@@ -19,7 +19,7 @@ func init() {
 			s.DefaultCertificate = v
 			return nil
 		}})
-	register(flag("serve-without-sni", "Serve every host of Ingresses and Mappings on the TLS connections of the default certificate, unless it has client certificates or stricter TLS settings.",
+	register(flag("serve-without-sni", "Serve every host outside Gateways, such as that of an Ingress, on the TLS connections of the default certificate, unless it has client certificates or stricter TLS settings.",
 		func(s *Settings) *bool { return &s.ServeWithoutSNI }))
 	register(text("ingress-secret-namespaces", "", "Comma-separated `list` of namespaces whose Secrets the annotations of any Ingress may name, such as auth-secret of ingress-nginx.",
 		func(s *Settings) *string { return &s.IngressSecretNamespaces }))

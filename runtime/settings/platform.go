@@ -13,6 +13,14 @@ func (s *Settings) PlatformNamespaces() []string {
 	return append(names, s.Namespace)
 }
 
+// FlagName returns the name under which the help and the guides show the setting.
+func (d *Definition) FlagName() string {
+	if d.Name == "policy-namespaces" {
+		return "platform-namespaces"
+	}
+	return d.Name
+}
+
 // canonicalName returns the name under which a setting is defined, and published to other releases.
 func canonicalName(name string) string {
 	if name == "platform-namespaces" {

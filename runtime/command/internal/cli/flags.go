@@ -47,7 +47,7 @@ func NeedPaths(c *cobra.Command, args []string) error {
 	return nil
 }
 
-// SettingsHelp is the annotation of the commands whose help lists every setting.
+// SettingsHelp is the annotation of the commands that read so many settings that their help lists them by subject.
 const SettingsHelp = "settings"
 
 // AddExcludeFlag adds --exclude to a command that reads files.

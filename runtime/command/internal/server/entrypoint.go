@@ -23,11 +23,10 @@ func (srv *process) entrypointCommand() *cobra.Command {
 		Use:   "entrypoint",
 		Short: "Watch a Kubernetes cluster, serve xDS, and run an Envoy",
 		Long: `Works like serve, but reads objects from a Kubernetes cluster, using KUBECONFIG or the in-cluster configuration.
-It replaces Emissary-ingress's entrypoint and uses the same environment variables, ports and probes.
 One replica writes the status of objects.`,
 		Example: `  chancery entrypoint
   KUBECONFIG=~/.kube/config chancery entrypoint --envoy none
-  AMBASSADOR_ID=internal AMBASSADOR_SINGLE_NAMESPACE=yes AMBASSADOR_NAMESPACE=gateways chancery entrypoint`,
+  chancery entrypoint --namespace gateways --single-namespace`,
 		Args:        cli.ArgRange(0, 0, ""),
 		Annotations: map[string]string{cli.SettingsHelp: "all"},
 		RunE: func(c *cobra.Command, _ []string) error {
