@@ -81,5 +81,5 @@ func claimedHost(spec *v3alpha1.MappingSpec) string {
 }
 
 var codePlatformTenant = snapshot.Notice.Code("CH-POLICY-006", "Tenant includes a platform namespace",
-	"Objects in Chancery's own namespace and in --policy-namespaces have the platform's authority, even if a Tenant lists the namespace.",
+	"Objects in Chancery's own namespace and in --platform-namespaces have the platform's authority, even if a Tenant lists the namespace.",
 	"Give the tenant a namespace of its own.")

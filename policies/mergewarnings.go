@@ -112,7 +112,7 @@ func (ps *policyState) securityWarning(p *engine.Policy) []snapshot.Diagnostic {
 func (a *Admitter) misdirectedCeilings() (out []snapshot.Diagnostic) {
 	for _, p := range a.state.mergePolicies {
 		if p.Broken == nil && isCeiling(p) && a.selectsOnlyParents(p) {
-			const message = "match selects a RoutePolicy or the Module resource but no route, so the ceiling limits nothing"
+			const message = "match selects the source of a limit, such as a RoutePolicy, but no route, so the ceiling limits nothing"
 			out = append(out, warningAbout(p, engine.CodeNoEffect, "spec.match", message, "select the routes to limit"))
 		}
 	}

@@ -96,11 +96,11 @@ func unsupportedOptions(p *engine.Policy) (out []snapshot.Diagnostic) {
 	}
 	if slices.Contains(s.Points, api.PointWebhook) && !slices.Contains(s.Points, api.PointCompile) {
 		if p.IsMerge() {
-			warn("spec.points", "without the point compile, the gateway merges nothing, and the webhook checks only Emissary's objects", "add compile")
+			warn("spec.points", "without the point compile, the gateway merges nothing, and the webhook does not check kinds such as HTTPRoute", "add compile")
 		}
 		if p.Has(engine.Mutate) && takesUnstoredKind(&s.Match) && !testsForStoredKinds(p) {
-			warn("spec.points", "without the point compile, only the kinds of getambassador.io and chancery.dev are mutated",
-				"add compile, or list only such kinds in match.kinds")
+			warn("spec.points", "without the point compile, kinds such as HTTPRoute and Ingress are not mutated",
+				"add compile, or limit match.kinds to the kinds that the webhook mutates, such as RoutePolicy")
 		}
 	}
 	return out

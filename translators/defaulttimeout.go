@@ -28,18 +28,18 @@ func withDefaultTimeout(o *snapshot.Object, f *ir.Fragments, plain func() *ir.Fr
 		return f
 	}
 	out := *f
-	ignore := func(reason string) *ir.Fragments {
+	ignore := func(reason, help string) *ir.Fragments {
 		out.Diagnostics = append(slices.Clip(f.Diagnostics), o.About(snapshot.Warning, codeDefaultTimeout, "metadata.annotations."+defaultTimeoutAnnotation,
-			reason+", so it is ignored", codeDefaultTimeout.Cure))
+			reason+", so it is ignored", help))
 		return &out
 	}
 	// Ceilings bound a Mapping's spec during admission, so the annotation would bypass them.
 	if o.GroupKind() == v3alpha1.KindMapping {
-		return ignore("the annotation does not apply to a Mapping")
+		return ignore("the annotation does not apply to a Mapping", "set spec.timeout_ms")
 	}
 	millis, err := strconv.ParseInt(text, 10, 32)
 	if err != nil || millis < 1 {
-		return ignore(fmt.Sprintf("%q is not a positive number of milliseconds", text))
+		return ignore(fmt.Sprintf("%q is not a positive number of milliseconds", text), `use a value such as "10000"`)
 	}
 	var original *ir.Fragments
 	if plain != nil {

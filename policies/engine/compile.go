@@ -298,7 +298,7 @@ func (u *compileUnit) attributeError(e *ast.Error) (snapshot.Diagnostic, *regoPa
 			code, message, help := explainError(e)
 			usesDefaultKinds := !p.inputs.Compiled() && len(p.kinds) == 0
 			if code == codeTypes && usesDefaultKinds && strings.HasPrefix(message, "undefined ref: input.object") {
-				help += "; to use a kind other than Emissary's, list it in match.kinds"
+				help += "; to use a kind such as HTTPRoute or Ingress, list it in match.kinds"
 			}
 			return m.diagnostic(code, e.Location, message, help), p
 		}

@@ -179,7 +179,7 @@ func (e *effectCollector) compareHostOwners(name string, before, after []ir.Orig
 	ownedBefore, ownedAfter := slices.Contains(before, e.about), slices.Contains(after, e.about)
 	switch {
 	case !ownedBefore && ownedAfter:
-		if losers := e.otherObjects(slices.DeleteFunc(slices.Clone(before), func(o ir.Origin) bool { return slices.Contains(after, o) || isDefaultHost(o) })); len(losers) > 0 {
+		if losers := e.otherObjects(slices.DeleteFunc(slices.Clone(before), func(o ir.Origin) bool { return slices.Contains(after, o) || ir.IsDefaultHost(o) })); len(losers) > 0 {
 			e.record(takesHost, name, losers...)
 		}
 	case ownedBefore && !ownedAfter:
@@ -188,9 +188,6 @@ func (e *effectCollector) compareHostOwners(name string, before, after []ir.Orig
 		}
 	}
 }
-
-// isDefaultHost reports whether the origin is the Host that is synthesized while there is no other.
-func isDefaultHost(o ir.Origin) bool { return o.Kind == "Host" && o.Name == "default-host" }
 
 // compareRouteConfigs compares two route configurations by domain. One of them may be nil.
 func (e *effectCollector) compareRouteConfigs(a, b *ir.RouteConfig) {

@@ -75,7 +75,7 @@ func generatable(k snapshot.GroupKind) bool {
 // decodeObject reads an object that modules generated from source. It returns nil if the object is unusable.
 func decodeObject(i abi.Item, source *snapshot.Object) (*snapshot.Object, []snapshot.Diagnostic) {
 	if !generatable(wasmroutes.Kind(i.Kind)) {
-		return nil, []snapshot.Diagnostic{source.About(snapshot.Error, codeInvalid, "", "Wasm modules cannot create objects of kind "+i.Kind, "create an object of a built-in routing kind, such as Mapping.getambassador.io")}
+		return nil, []snapshot.Diagnostic{source.About(snapshot.Error, codeInvalid, "", "Wasm modules cannot create objects of kind "+i.Kind, "create an object of a built-in routing kind, such as HTTPRoute.gateway.networking.k8s.io")}
 	}
 	o, found := api.Decode(i.Value, snapshot.Source{}, nil)
 	if o == nil {

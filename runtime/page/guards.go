@@ -34,7 +34,7 @@ func guardNames(g ir.Guards) (out []string) {
 	add(g.Addresses != nil, "IP rules")
 	add(g.Auth != nil && !g.Auth.FailureModeAllow, "AuthService")
 	add(g.Auth != nil && g.Auth.FailureModeAllow, "AuthService (fails open)")
-	add(g.RateLimit != nil, "RateLimitService")
+	add(g.RateLimit != nil, "global rate limit")
 	for _, f := range g.Features {
 		name := f.String()
 		if f.Traits().FailOpen {

@@ -35,7 +35,7 @@ func requestPath(p *ir.Program, t *simulator.Trace, o *simulator.Outcome) (path 
 		return failAt("Listener")
 	}
 	listener := first(p.Listeners, func(l *ir.Listener) bool { return l.Name == t.Listener.Name })
-	path = append(path, hop{Title: "Listener", Lines: []string{fmt.Sprint("port ", listener.Port)}, Sources: sources(listener.Origins)})
+	path = append(path, hop{Title: "Listener", Lines: []string{fmt.Sprint("port ", listener.Port)}, Sources: sources(t.WrittenOrigins(listener.Origins))})
 	host := t.VirtualHost
 	if o.Kind == simulator.Proxied {
 		host = t.Chain
@@ -43,7 +43,7 @@ func requestPath(p *ir.Program, t *simulator.Trace, o *simulator.Outcome) (path 
 	if host == nil {
 		return failAt(hostTitle)
 	}
-	path = append(path, hop{Title: hostTitle, Lines: []string{hostname.WithoutPort(t.Request.Host)}, Note: host.Why, Sources: sources(host.Origins)})
+	path = append(path, hop{Title: hostTitle, Lines: []string{hostname.WithoutPort(t.Request.Host)}, Note: host.Why, Sources: sources(t.WrittenOrigins(host.Origins))})
 	if o.Kind == simulator.NotFound {
 		return failAt("Route")
 	}

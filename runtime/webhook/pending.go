@@ -8,7 +8,7 @@ import (
 )
 
 var awaited = map[snapshot.Missing]string{
-	snapshot.MissingGuard:   "a RoutePolicy, AuthService or Host supplies the guard",
+	snapshot.MissingGuard:   "a RoutePolicy or another object supplies the guard",
 	snapshot.MissingSetting: "a RoutePolicy or another object supplies the setting",
 	snapshot.MissingModule:  "the translator is live",
 }

@@ -45,6 +45,9 @@ func (l *translation) followService(c *ir.Cluster, service *snapshot.Object, por
 		return
 	}
 	if message, help := serviceport.IgnoredEndpoints(l.v, service); message != "" {
+		if l.o.Group == snapshot.EmissaryGroup && l.derived == nil {
+			help += ", or route to the DNS name with resolver: kubernetes-service"
+		}
 		l.warn(codeClusterMissing, "spec.service", message, help)
 	}
 	// Other front ends choose the protocol themselves, and few backends accept upgrades over HTTP/2.

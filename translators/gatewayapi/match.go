@@ -185,7 +185,7 @@ func (b *matchBuilder) checkRegex(expr string) (help string, err error) {
 	if _, syntaxErr := re2check.Validate(expr, math.MaxUint32); syntaxErr != nil {
 		return "RE2 syntax", err
 	}
-	return "replace counts such as {1,64} with +, or raise regex_max_size in the Module resource", err
+	return "replace counts such as {1,64} with +, or raise regex_max_size", err
 }
 
 // value validates a header or query parameter match, and sets v.Kind from its type.

@@ -12,7 +12,7 @@ const allowHTTPKey = "kubernetes.io/ingress.allow-http"
 
 var codeOnlyClearText = snapshot.Notice.Code("CH-INGRESS-050", "An Ingress forbids HTTP, but has no tls",
 	"The annotation "+allowHTTPKey+` is "false". Chancery redirects a path only if it also serves that path over HTTPS, so clear text can reach the backend.`,
-	"Add tls. If a load balancer or a Host has the certificate, list the key in the annotation "+annotations.IgnoreKey+".")
+	"Add tls. If a load balancer or another object has the certificate, list the key in the annotation "+annotations.IgnoreKey+".")
 
 // clearTextOf returns the choice that one annotation makes. Controllers use the same names with their own prefixes.
 func clearTextOf(o *snapshot.Object, key string) ir.ClearText {

@@ -5,7 +5,7 @@ import "github.com/chancery-gateway/chancery/snapshot"
 var (
 	codeClass = snapshot.Notice.Code("CH-INGRESS-001", "Unknown Ingress class",
 		"The IngressClass does not exist, or the Ingress has no class and there is no default class. The Ingress is not served.",
-		"Create the IngressClass with controller getambassador.io/ingress-controller or chancery.dev/ingress-controller, or correct spec.ingressClassName.")
+		"Create the IngressClass with controller chancery.dev/ingress-controller, or correct spec.ingressClassName.")
 	codeNoClass = snapshot.Notice.Code("CH-INGRESS-041", "A stored Ingress has no class",
 		"The Ingress names no class, and no IngressClass is the default. Chancery does not serve it. A controller that needs no "+
 			"IngressClass, such as GKE's, may do so.",
@@ -44,7 +44,7 @@ var (
 		"No Wasm module applies this annotation; see docs/reference/other-gateways.md. Without the ingress-nginx Wasm "+
 			"module, an Ingress that is marked as a canary is not served. With it, this code also reports a host that "+
 			"server-alias or from-to-www-redirect cannot add. docs/reference/ingress-nginx.md lists the conditions.",
-		"Remove the annotation, or configure the feature with an HTTPRoute or a Mapping.")
+		"Remove the annotation, or configure the feature with a RoutePolicy or an HTTPRoute.")
 	codeNginx = snapshot.Notice.Code("CH-INGRESS-020", "An Ingress is served differently than by ingress-nginx",
 		"The field has another effect than in ingress-nginx.",
 		"See the message.")
@@ -54,7 +54,7 @@ var (
 	codeSharedAddress = snapshot.Notice.Code("CH-INGRESS-022", "Adopted Ingress classes share one address",
 		"One installation serves all its Ingress classes on the same listeners, even if their controllers have separate addresses.",
 		"Adopt an internal class in a separate installation, or guard its Ingresses with a RoutePolicy.")
-	codeNoListener = snapshot.Notice.Code("CH-INGRESS-008", "No Listener for an Ingress",
-		"There is no Listener, so no port is open on which the Ingress could be served.",
-		"Create a Listener for each port, or set --default-listeners as the chart does.")
+	codeNoListener = snapshot.Notice.Code("CH-INGRESS-008", "No listener for an Ingress",
+		"The setting default-listeners is off, and no other port is open on which the Ingress could be served.",
+		"Turn on default-listeners, as the chart does. With Emissary's kinds, you can instead create a Listener for each port.")
 )

@@ -212,5 +212,9 @@ func (l *translation) warnWithoutListener() {
 			return
 		}
 	}
-	l.warn(codeNoListener, "", "there is no Listener, so the Ingress is not served", "create one, with securityModel XFP and hostBinding {namespace: {from: ALL}}")
+	help := "turn on the setting default-listeners"
+	if l.f.hasHosts(l.v) {
+		help += ", or create a Listener with securityModel XFP and hostBinding {namespace: {from: ALL}}"
+	}
+	l.warn(codeNoListener, "", "there is no listener for Ingresses, so the Ingress is not served", help)
 }

@@ -35,7 +35,7 @@ var nginxDifferences = []struct{ message, help string }{
 	{"the TLS handshake fails for a host without a certificate, unless default-certificate is set; nginx presents a self-signed certificate", ""},
 	{"a request on another host's connection gets 421 unless both hosts use the same Secret", "set serve-without-sni for a load balancer that sends no server name"},
 	{"header names are lower case, X-Request-ID is replaced, X-Original-Forwarded-For is not set, and X-Forwarded-Port is set only on routes that redirect to HTTPS",
-		"see keepRequestId in defaults.yaml of the ConfigMap chancery-defaults, and proper_case in the Module resource"},
+		"see keepRequestId in defaults.yaml of the ConfigMap chancery-defaults"},
 }
 
 // migrationNotes reports nginxDifferences on the first class that is adopted from ingress-nginx.

@@ -116,10 +116,10 @@ func (l *translation) checkAnnotations() {
 		switch {
 		case effect == marksCanary:
 			l.warn(codeAnnotation, path, "ingress-nginx canaries are not supported; this Ingress is not served, and the main Ingress receives every request",
-				"split the traffic with an HTTPRoute or with weighted Mappings")
+				"split the traffic by weight, for example with an HTTPRoute")
 		case annotations.IsIgnored(l.o, key):
 		case effect == ignored || l.canary:
-			l.warn(codeAnnotation, path, fmt.Sprintf("annotation %s is not applied", key), "remove it, or configure the feature with an HTTPRoute or a Mapping")
+			l.warn(codeAnnotation, path, fmt.Sprintf("annotation %s is not applied", key), "remove it, or configure the feature with a RoutePolicy or an HTTPRoute")
 		default:
 			l.closed = true
 			l.out.Diagnostics = append(l.out.Diagnostics, l.unappliedGuard(key))

@@ -46,11 +46,13 @@ func (l *translation) tls(entries []networking.IngressTLS) {
 func (l *translation) reportMissingSecretName(at string) {
 	switch {
 	case l.f.emissary.HasDefaultCertificate(l.v, "*"):
-	case l.nginx && !l.f.hasHosts(l.v):
+	case l.f.hasHosts(l.v):
+		l.warn(codeNoEffect, at, "secretName is not set, so these hosts use the TLS settings of their Hosts", "set secretName, or create a Host for each name")
+	case l.nginx:
 		l.warn(codeNoEffect, at, "secretName is not set and there is no default certificate, so HTTPS fails for these hosts unless another Ingress has their certificate",
 			"set secretName, or the setting default-certificate")
 	default:
-		l.warn(codeNoEffect, at, "secretName is not set, so these hosts use the TLS settings of their Hosts", "set secretName, or create a Host for each name")
+		l.warn(codeNoEffect, at, "secretName is not set, so this entry gives its hosts no certificate", "set secretName, or the setting default-certificate")
 	}
 }
 

@@ -83,7 +83,7 @@ func (p *httpPlan) planTLS(tlsOnly []*ir.HostFragment) {
 		}
 		if reason := quicObstacle(h.TLS); reason != "" && p.listener.UDP {
 			p.report(h, snapshot.Warning, codeNotOverQUIC, "spec.tls", fmt.Sprintf("not served over HTTP/3 on listener %s: %s", p.listener.Name, reason),
-				"bind the Host only to a TCP Listener, or remove the setting")
+				"serve the host only on a TCP listener, or remove the setting")
 			continue
 		}
 		c := chains[h.SNI]
@@ -93,7 +93,7 @@ func (p *httpPlan) planTLS(tlsOnly []*ir.HostFragment) {
 		} else if tlsIdentity(c.hosts[0].TLS) != tlsIdentity(h.TLS) {
 			p.report(h, snapshot.Error, codeTLSConflict, "spec.tlsSecret",
 				fmt.Sprintf("%s serves server name %q with another certificate or other TLS settings", nameOf(c.hosts[0].Origin), h.SNI),
-				"give both Hosts the same tlsSecret and TLS settings")
+				"give both hosts the same certificate and TLS settings")
 			continue
 		}
 		c.hosts = append(c.hosts, h)
@@ -268,7 +268,7 @@ func (p *httpPlan) reportDropped() {
 	for _, h := range p.hosts {
 		if h.TLS == nil {
 			p.report(h, snapshot.Warning, codeClearTextDropped, "",
-				fmt.Sprintf("a TCP route receives every connection on port %d, so the Host is not served there in clear text", p.listener.Port),
+				fmt.Sprintf("a TCP route receives every connection on port %d, so the host is not served there in clear text", p.listener.Port),
 				"move the TCP route to a port of its own")
 		}
 	}

@@ -18,7 +18,7 @@ var codePortGuard = snapshot.Notice.Code("CH-TENANT-012", "Guards of a shared po
 		"If the port requires client certificates, it also affects a Host or listener that trusts another CA or does not terminate TLS. "+
 		"If several Gateways could supply the guards, the oldest one with guards does. "+
 		"If the platform has no Gateway on the port, the tenant inherits from the Gateways there that belong to no tenant.",
-	"To serve the name without these guards, use a port from spec.ports of the Tenant, or give the name a platform Host or listener without them.")
+	"To serve the name without these guards, use a port from spec.ports of the Tenant, or let the platform serve the name without them, for example on a listener of its own.")
 
 // reportPortGuard reports the effect of a port's guards on a tenant's object, and returns whether to enforce it.
 func (l *Linker) reportPortGuard(t *topology, o *snapshot.Object, severity snapshot.Severity, path, message string) bool {

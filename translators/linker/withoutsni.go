@@ -56,7 +56,7 @@ func (p *httpPlan) guestsByConfig(byConfig map[string][]*ir.HostFragment) map[st
 	}
 	i := slices.IndexFunc(p.out.Chains, func(c *ir.FilterChain) bool { return c.HTTP != nil && len(c.Match.ServerNames) == 0 })
 	if i < 0 {
-		const reason = `serve-without-sni needs a Host for "*" with a certificate, or the setting default-certificate`
+		const reason = `serve-without-sni needs a certificate for the host "*", such as that of the setting default-certificate`
 		p.topology.reportNeedsSNI(p.listener.Origin, snapshot.Warning, "", fmt.Sprint("port ", p.listener.Port), reason)
 		return nil
 	}

@@ -45,7 +45,7 @@ func TestPolicyIsCheckedAgainstOtherObjects(t *testing.T) {
 		{
 			"identity header of the AuthService", "requestHeaders: {set: {x-user: anna}}",
 			[]string{gatewayWide("AuthService", "auth_service: auth, proto: http, allowed_authorization_headers: [x-user]")},
-			"x-user holds the identity from the AuthService or the client certificate, and cannot be set\n" + closedMessage,
+			"x-user holds the identity from a gateway-wide guard or the client certificate, and cannot be set\n" + closedMessage,
 		},
 		{
 			"RateLimitService", "globalRateLimit: {descriptors: [{entries: [{clientAddress: true}]}]}",

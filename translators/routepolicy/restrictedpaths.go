@@ -26,7 +26,7 @@ func (t *translation) restrictedPrefix(path, value string) string {
 			"use segments of letters, digits and -._~ such as /metrics; to restrict all paths, use spec.ipAllow")
 	} else if _, err := re2check.Validate(m.PathSpellings(), limit); err != nil {
 		t.invalid(path, fmt.Sprintf("the regular expression for the spellings of %q is too large", value),
-			"use a prefix with fewer segments, or raise regex_max_size in the Module resource")
+			"use a prefix with fewer segments, or raise regex_max_size")
 	}
 	return m.Path
 }

@@ -47,7 +47,7 @@ func (t *translation) withinRegexSize(path string, rewrite *ir.RegexRewrite) *ir
 		return nil
 	}
 	if _, err := re2check.Validate(rewrite.Pattern, t.emissary.RegexMaxSize(t.view)); err != nil {
-		t.invalid(path, err.Error(), "shorten the pattern, or raise regex_max_size in the Module resource")
+		t.invalid(path, err.Error(), "shorten the pattern, or raise regex_max_size")
 		return nil
 	}
 	return rewrite
@@ -84,7 +84,7 @@ func (t *translation) checkIdentityHeaders() {
 	for _, h := range changes.Add {
 		// Every AuthService lists Authorization, which also carries the gateway's own credentials for a backend.
 		if h.Name != "authorization" && traffic.ContainsHeader(reserved, h.Name) {
-			t.invalid("spec.requestHeaders", h.Name+" holds the identity from the AuthService or the client certificate, and cannot be set", "use another header")
+			t.invalid("spec.requestHeaders", h.Name+" holds the identity from a gateway-wide guard or the client certificate, and cannot be set", "use another header")
 			t.policy.Settings.RequestHeaders = nil
 		}
 	}

@@ -41,8 +41,11 @@ func (t *translation) checkTarget(path string, ref v1alpha1.TargetRef) {
 	}
 	switch {
 	case ref.Kind != kind.Kind:
-		t.invalid(path+".kind", fmt.Sprintf("%q is not a supported target", ref.Kind),
-			"use Mapping, TCPMapping, Ingress, a Gateway API route, Host, Gateway, ListenerSet, or a custom kind with its API group")
+		help := "use a Gateway API route, Ingress, Gateway, ListenerSet, or a custom kind with its API group"
+		if ref.Group == snapshot.EmissaryGroup {
+			help = "use Mapping, TCPMapping or Host"
+		}
+		t.invalid(path+".kind", fmt.Sprintf("%q is not a supported target", ref.Kind), help)
 	case ref.Group != kind.Group:
 		t.invalid(path+".group", fmt.Sprintf("%q is not the group of %s", ref.Group, ref.Kind), "use "+kind.Group)
 	case ref.SectionName != "" && !hasSections(kind):

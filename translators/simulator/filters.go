@@ -57,7 +57,7 @@ func filterSteps(p *ir.Program, h *ir.HTTPChain, r *ir.Route, showsValues bool) 
 			}
 			effect = fmt.Sprintf("calls %s with %d descriptors", c.Cluster, len(limits.Descriptors))
 			if findCluster(p, c.Cluster) == nil && c.FailureModeDeny {
-				effect, status, reason = "refuses", 500, "the RateLimitService cannot be used"
+				effect, status, reason = "refuses", 500, "the rate limit server cannot be used"
 			}
 		case *ir.Buffer:
 			effect = fmt.Sprintf("buffers request bodies up to %d bytes", c.MaxRequestBytes)

@@ -3,6 +3,7 @@ package simulator
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -12,11 +13,11 @@ import (
 
 // Text formats the trace as human-readable lines.
 func (t *Trace) Text() string {
-	w := &textWriter{}
+	w := &textWriter{trace: *t}
 	w.line(0, "%s", t.Request)
 	step := func(what string, s *Step) {
 		if s != nil {
-			w.line(1, "%-13s %s%s%s", what, s.Name, parenthesize(s.Why), formatOrigins(s.Origins))
+			w.line(1, "%-13s %s%s%s", what, s.Name, parenthesize(s.Why), w.formatOrigins(s.Origins))
 		}
 	}
 	step("listener", t.Listener)
@@ -36,7 +37,7 @@ func (t *Trace) Text() string {
 	}
 	for i := range t.Candidates {
 		c := &t.Candidates[i]
-		w.line(1, "%s %s%s%s", c.Kind, c.Name, parenthesize(c.Match), formatOrigins(c.Origins))
+		w.line(1, "%s %s%s%s", c.Kind, c.Name, parenthesize(c.Match), w.formatOrigins(c.Origins))
 		w.line(2, "%s", c.Reason)
 	}
 	if t.MoreCandidates > 0 {
@@ -45,7 +46,10 @@ func (t *Trace) Text() string {
 	return w.String()
 }
 
-type textWriter struct{ strings.Builder }
+type textWriter struct {
+	strings.Builder
+	trace Trace
+}
 
 func (w *textWriter) line(indent int, format string, args ...any) {
 	w.WriteString(strings.Repeat("  ", indent))
@@ -76,16 +80,16 @@ func (w *textWriter) outcome(o *Outcome) {
 	}
 	w.line(0, "%s %s", percent(o.Share), what)
 	if o.Route != "" || o.Match != "" {
-		w.line(1, "%-13s %s%s%s", "route", o.Route, parenthesize(o.Match), formatOrigins(o.Origins))
+		w.line(1, "%-13s %s%s%s", "route", o.Route, parenthesize(o.Match), w.formatOrigins(o.Origins))
 	}
 	for _, policy := range o.RoutePolicies {
 		w.line(1, "%-13s %s", "policy", policy)
 	}
 	for _, f := range o.Filters {
-		w.line(1, "%-13s %s %s%s", "filter", strings.TrimPrefix(f.Name, "envoy.filters.http."), f.Does, formatOrigins(f.Origins))
+		w.line(1, "%-13s %s %s%s", "filter", strings.TrimPrefix(f.Name, "envoy.filters.http."), f.Does, w.formatOrigins(f.Origins))
 	}
 	for _, c := range o.Clusters {
-		w.line(1, "%-13s %s %s%s%s", "cluster", percent(c.Share), c.Name, parenthesize(c.Target), formatOrigins(c.Origins))
+		w.line(1, "%-13s %s %s%s%s", "cluster", percent(c.Share), c.Name, parenthesize(c.Target), w.formatOrigins(c.Origins))
 		if len(c.Settings) > 0 {
 			w.line(2, "%s", strings.Join(c.Settings, ", "))
 		}
@@ -118,7 +122,7 @@ func (w *textWriter) outcome(o *Outcome) {
 		}
 	}
 	for _, m := range o.Mirrors {
-		w.line(1, "%-13s %s of these to %s%s", "mirror", percent(m.Share), m.Name, formatOrigins(m.Origins))
+		w.line(1, "%-13s %s of these to %s%s", "mirror", percent(m.Share), m.Name, w.formatOrigins(m.Origins))
 	}
 	w.headers(1, "request", o.RequestHeaders)
 	w.headers(1, "response", o.ResponseHeaders)
@@ -172,8 +176,19 @@ func parenthesize(why string) string {
 	return " (" + why + ")"
 }
 
+// WrittenOrigins returns the origins without the default listeners and their default host, which are not objects of the input.
+func (t *Trace) WrittenOrigins(origins []ir.Origin) []ir.Origin {
+	// A real Host can have the name of the default host, but then usually has a real Listener too.
+	onDefaultListener := t.Listener != nil && slices.ContainsFunc(t.Listener.Origins, ir.IsDefaultListener)
+	return slices.DeleteFunc(slices.Clone(origins), func(o ir.Origin) bool {
+		isDefaultHost := onDefaultListener && ir.IsDefaultHost(o)
+		return isDefaultHost || ir.IsDefaultListener(o)
+	})
+}
+
 // formatOrigins formats the first few source objects.
-func formatOrigins(origins []ir.Origin) string {
+func (w *textWriter) formatOrigins(origins []ir.Origin) string {
+	origins = w.trace.WrittenOrigins(origins)
 	if len(origins) == 0 {
 		return ""
 	}

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: chancery
-description: A control plane for Envoy that replaces Emissary-ingress and accepts the values of its chart
+description: A control plane for Envoy that serves Gateway API, Ingress and Emissary-ingress resources
 type: application
 version: 0.16.0-dev
 appVersion: 0.16.0-dev

@@ -60,7 +60,7 @@ func (t *translation) requireCertificates() {
 
 var codeNoClientCertificates = snapshot.Closed.Code("CH-EXTEND-030", "A host does not ask for the required client certificate",
 	"A translator requires client certificates for a host of an Ingress, but no TLS connection for that exact name asks for one. The routes return 403.",
-	"List the exact host in spec.tls, with a usable Secret. No Host resource or older Ingress of another namespace may claim it.")
+	"List the exact host in spec.tls, with a usable Secret. No other object, such as an older Ingress of another namespace, may claim it.")
 
 // ClosedHosts reports the hosts whose routes Link closes on every connection.
 func (s *Stage) ClosedHosts(p *ir.Program) (diagnostics []snapshot.Diagnostic) {

@@ -12,7 +12,7 @@ import (
 )
 
 const trustProxyHelp = "set trustedProxies: [10.0.0.0/24] with the proxy's addresses, or proxyProtocol: true, in client.yaml of the ConfigMap chancery-defaults " +
-	"(chart value ingressClientSettings); your own Listeners need trusted_proxies in the Module resource, or the protocols HTTPPROXY and HTTPSPROXY; " +
+	"(chart value ingressClientSettings); if you replaced the default listeners, see chancery explain CH-EXTEND-020; " +
 	"if no proxy is in front, remove that entry from the Wasm module's settings"
 
 // CodeUntrustedProxy is the error of CloseBehindProxy.
@@ -22,7 +22,7 @@ var CodeUntrustedProxy = snapshot.Closed.Code("CH-EXTEND-020", "An address guard
 		"address respond with 503. These are the paths with an IP list from an annotation, a snippet, a RoutePolicy or the Module "+
 		"resource, also with satisfy: any. A rate limit causes no 503, and neither does a path's own allow list that contains "+
 		"0.0.0.0/0. A Listener reads the PROXY protocol if its protocol is HTTPPROXY or HTTPSPROXY.",
-	"Set trustedProxies or proxyProtocol in client.yaml of the ConfigMap chancery-defaults. Your own Listeners need l7Depth, the PROXY protocol, or "+
+	"Set trustedProxies or proxyProtocol in client.yaml of the ConfigMap chancery-defaults. Emissary's Listeners need l7Depth, the PROXY protocol, or "+
 		"trusted_proxies in the Module resource. If no proxy is in front, remove the Wasm module's setting.")
 
 // CloseBehindProxy closes the routes whose guards would take a proxy's address for the client's. Their listeners and RoutePolicies

@@ -146,7 +146,7 @@ func parseTargetRefs(o *snapshot.Object) (refs []targetRef) {
 func (x *targetIndex) bind(s *snapshot.Snapshot, o *snapshot.Object, ref targetRef) (snapshot.Severity, string) {
 	i := slices.IndexFunc(routeKinds, func(k snapshot.GroupKind) bool { return k.Kind == ref.Kind && cmp.Or(ref.Group, k.Group) == k.Group })
 	if i < 0 || ref.Name == "" || cmp.Or(ref.Namespace, o.Namespace) != o.Namespace {
-		return snapshot.Error, "the target must be a Mapping, Ingress, HTTPRoute or GRPCRoute in the same namespace, given by group, kind and name"
+		return snapshot.Error, "the target must be an HTTP or gRPC route, such as an HTTPRoute or Ingress, in the same namespace, given by group, kind and name"
 	}
 	target := s.Get(routeKinds[i], o.Namespace, ref.Name)
 	if target == nil {

@@ -12,7 +12,7 @@ import (
 
 var codeClearTextLogin = snapshot.Notice.Code("CH-ATTACH-040", "Guard asks for credentials in clear text",
 	"A redirect to a fixed page of a named host keeps its guards, because the page may be confidential.",
-	"Redirect clear text to HTTPS first, with a Host or with a redirect that keeps the path.")
+	"Redirect clear text to HTTPS first, for the whole host or with a redirect that keeps the path.")
 
 // redirects is the result of RedirectFirst for one virtual host.
 type redirects struct {

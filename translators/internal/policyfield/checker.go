@@ -85,7 +85,7 @@ func (c Checker) OneOf(path, value string, allowed ...string) string {
 // Token checks the name of a cookie or header.
 func (c Checker) Token(path, name string) string {
 	if c.Require(path, name != "") && httptext.CheckHeaderName(name) != nil {
-		help := EntryHelp(path, name, `use letters, digits and "-"; Host and pseudo-headers are not allowed`)
+		help := EntryHelp(path, name, `use letters, digits and "-"; the Host header and pseudo-headers are not allowed`)
 		c.Invalid(path, fmt.Sprintf("%q is not a valid name", name), help)
 	}
 	return name

@@ -73,7 +73,7 @@ var fqdnSlices = snapshot.NewIndex("serviceport/fqdn", func(o *snapshot.Object) 
 
 // IgnoredEndpoints describes the targets of a Service that cannot be endpoints. The message is empty if there are none.
 func IgnoredEndpoints(v *snapshot.View, service *snapshot.Object) (message, help string) {
-	help = "list IP addresses in an EndpointSlice, or route to the DNS name with a Mapping that has resolver: kubernetes-service"
+	help = "list IP addresses in an EndpointSlice"
 	if spec, ok := service.Spec.(*snapshot.Service); ok && spec.Type == "ExternalName" {
 		return fmt.Sprintf("%s has type ExternalName and therefore no endpoints", service.Ref), help
 	}

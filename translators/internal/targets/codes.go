@@ -42,5 +42,5 @@ var (
 	codeAnnotation = snapshot.Notice.Code("CH-ATTACH-014", "The route-policies annotation is misspelled or misplaced",
 		"A misspelled key, or a label in place of the annotation, still attaches the policies. On an object that is not a route, a shadow "+
 			"Mapping or a canary Ingress, the annotation has no effect.",
-		"Use the annotation chancery.dev/route-policies on the route. Use spec.targetRefs for a Host or Gateway.")
+		"Use the annotation chancery.dev/route-policies on the route. Use spec.targetRefs for another target, such as a Gateway.")
 )

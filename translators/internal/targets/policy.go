@@ -161,7 +161,7 @@ func (p *policy) unusedHelp() string {
 
 // UnusedMessage describes a policy without any target.
 const UnusedMessage = "no attached route names the policy in " + v1alpha1.AnnotationRoutePolicies + " or matches its selectors; " +
-	"a route does not count while it is rejected, its Gateway is missing, or it has another class or ambassador_id"
+	"a route does not count while it is rejected, its Gateway is missing, or it belongs to another class or installation"
 
 // maxAncestors is the limit of Gateway API's PolicyStatus.
 const maxAncestors = 16

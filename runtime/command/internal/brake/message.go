@@ -54,5 +54,5 @@ func (b *Brake) confirmation(id, other string) string {
 }
 
 func (b *Brake) platformResource() string {
-	return "a Chancery or Emissary resource in namespace " + b.config().Settings.Namespace
+	return "a chancery.dev resource in namespace " + b.config().Settings.Namespace
 }

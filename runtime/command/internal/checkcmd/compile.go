@@ -35,8 +35,8 @@ If an Envoy binary is found, it validates the result first; --envoy none skips t
 static.json and ads.json hold private keys and are readable by their owner only. Diagnostics go to standard error.`,
 		Example: `  chancery compile manifests/ > envoy.json && envoy -c envoy.json
   chancery compile -o out manifests/
-  chancery compile --emit ir --format yaml host.yaml mapping.yaml
-  kubectl get mappings,hosts,listeners -A -o yaml | chancery compile --emit clustermap -`,
+  chancery compile --emit ir --format yaml gateway.yaml route.yaml
+  kubectl get gatewayclasses,gateways,httproutes,services -A -o yaml | chancery compile --emit clustermap -`,
 		Args: cli.NeedPaths,
 		RunE: func(c *cobra.Command, paths []string) error {
 			if !slices.Contains(emitted, emit) {

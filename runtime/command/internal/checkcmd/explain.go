@@ -55,7 +55,7 @@ Header values, URL queries and bodies can be credentials, so only --show-values 
 		Example: `  chancery explain manifests/ http://shop.example.com/cart
   chancery explain manifests/ POST https://api.example.com:8443/v1 -H 'x-user: anna'
   chancery explain --client-address 192.0.2.7 --as '{claims: {groups: [admins]}}' https://shop.example.com/admin
-  chancery explain manifests/ --object Mapping/default/shop
+  chancery explain manifests/ --object HTTPRoute/default/shop
   chancery explain manifests/ --object host/shop --format json
   chancery explain CH-POLICY-040`,
 		Args: func(c *cobra.Command, args []string) error {
@@ -324,7 +324,7 @@ func parseRequest(request *routetest.Request, args, headers []string) (simulator
 func explainObject(sess *session.Session, r *translators.Result, summary *report.Coverage, name, format string, showValues bool) error {
 	found := trace.Find(r.Snapshot, name)
 	if len(found) == 0 {
-		return cli.Usage("there is no object %q in the input; write it as KIND/NAMESPACE/NAME, for example Mapping/default/shop", name)
+		return cli.Usage("there is no object %q in the input; write it as KIND/NAMESPACE/NAME, for example HTTPRoute/default/shop", name)
 	}
 	explainer := serving.NewExplainer(r).Hiding(assume.Hides(r.Snapshot))
 	describer := plan.New(r)

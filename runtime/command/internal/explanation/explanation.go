@@ -157,7 +157,7 @@ func (e *Object) Write(w io.Writer) error {
 func writeMerge(b *strings.Builder, m *policies.Merged) {
 	by := "the default (the oldest claim wins between tenants; the platform wins for gateway-wide objects)"
 	if m.Kind == "Defaults" {
-		by = "the default (a Mapping's settings take precedence, except for security settings)"
+		by = "the default (a route's settings take precedence, except for security settings)"
 	}
 	if m.Policy != "" {
 		by = fmt.Sprintf("policy %s, revision %s, rule at %s", m.Policy, m.Revision, m.Rule)

@@ -25,7 +25,7 @@ func explainCommand(sess *session.Session) *cobra.Command {
 		Short: "Show the policy decisions on an object, and why a rule did not fire",
 		Long: `Shows the policy decisions on an object, and why a rule did not fire.
 POLICIES defaults to --policies. The Policy objects of the input apply too.`,
-		Example: `  chancery policy explain guardrails/ --from manifests/ --object Mapping/shop/cart`,
+		Example: `  chancery policy explain guardrails/ --from manifests/ --object HTTPRoute/shop/cart`,
 		Args: func(c *cobra.Command, _ []string) error {
 			hasInput := len(from) > 0 || sess.Input.FromCluster
 			if object == "" || !hasInput {

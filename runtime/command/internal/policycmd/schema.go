@@ -24,7 +24,7 @@ func schemaCommand(env *cli.Env) *cobra.Command {
 		Short: "Print the JSON schemas of policy inputs",
 		Long:  "NAME is route, host, input (admission policies; see --kind), merge, or index (data.chancery.index).",
 		Example: `  chancery policy schema route --format text
-  chancery policy schema input --kind Mapping
+  chancery policy schema input --kind HTTPRoute
   chancery policy schema index`,
 		Args: cli.ArgRange(0, 1, "one NAME"),
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -54,7 +54,7 @@ func schemaCommand(env *cli.Env) *cobra.Command {
 			return reportformat.JSON(env.Out, s)
 		},
 	}
-	c.Flags().StringSliceVar(&kinds, "kind", nil, "Object `kinds`, such as Mapping,Host.")
+	c.Flags().StringSliceVar(&kinds, "kind", nil, "Object `kinds`, such as HTTPRoute,Gateway.")
 	c.Flags().StringVar(&format, "format", "json", "Output `format`: json, or text with one field on each line.")
 	return c
 }

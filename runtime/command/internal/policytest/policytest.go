@@ -165,7 +165,7 @@ func collect(r *preview.Result, o Options) map[string]*example {
 		}
 		isRoute := classify.RoleOf(v.Object.GroupKind()) == classify.RouteRole
 		if isRoute && len(x.unchecked) == 0 && len(r.Admitter.Skipped(v.Object)) > 0 {
-			x.unchecked = []string{"not evaluated: this installation compiles no route from the object (check its class, parents and ambassador_id)"}
+			x.unchecked = []string{"not evaluated: this installation compiles no route from the object (check its class, parents and installation ID)"}
 		}
 	}
 	return examples

@@ -311,7 +311,7 @@ func (c *Comparison) touchesPartial(e *editedObject, edit classify.Edit, route s
 // whyPartial names the reason without the status that only Chancery would respond with.
 func (c *Comparison) whyPartial(route snapshot.Ref) string {
 	if c.parentless[route] {
-		return "the Gateway, Listener or Host of " + route.String() + " is not in the input (see --with)"
+		return "the parent of " + route.String() + ", such as its Gateway, is not in the input (see --with)"
 	}
 	return "Chancery cannot apply all of " + route.String()
 }

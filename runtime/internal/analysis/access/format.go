@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
+	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // countsBecause introduces Change.CountsBecause.
@@ -52,6 +53,8 @@ func (c Change) servedBy() string {
 	var all []string
 	for _, ref := range c.Gateways {
 		switch {
+		case ir.IsDefaultListener(ref):
+			all = append(all, "listener "+ref.Name)
 		case !slices.Contains(c.AssumedGateways, ref):
 			all = append(all, ref.String())
 		case ref.Kind != "Listener": // Even the name of an assumed Listener is synthesized.

@@ -110,6 +110,9 @@ func (d *Describer) sections(selects func([]ir.Origin) bool) []Section {
 	for _, l := range d.program.Listeners {
 		owner := d.written(first(l.Origins))
 		on := []string{strings.TrimSpace(fmt.Sprintf("%s port %d", owner, l.Port))}
+		if ir.IsDefaultListener(owner) {
+			on = []string{fmt.Sprint("default port ", l.Port)}
+		}
 		var own sectionList
 		for _, chain := range l.Chains {
 			found := d.routesOf(l, chain, selects, lines)

@@ -21,7 +21,7 @@ func notForwardedHelp(o *snapshot.Object) string {
 	}
 	if o.GroupKind() == ingress.Kind {
 		return "with the client setting httpsRedirect, list the host in spec.tls; " +
-			"with Emissary's kinds, check that a Listener selects its Host, and that the Host forwards requests"
+			"otherwise check that a listener serves the host, and does not only redirect or reject its requests"
 	}
 	return "check that a Listener selects its Host, and that the Host does not only redirect or reject them"
 }
@@ -33,6 +33,8 @@ func unreachableHelp(o *snapshot.Object, u *usage, c cause, r *ir.Route) string 
 	switch {
 	case c.reason == NotAttached && c.by.GroupKind() == ingress.Kind && isMapping:
 		return `add the label "chancery.dev/ingress: rule", which a Mapping needs on the tls hosts of an Ingress`
+	case c.reason == NotAttached && o.Group != snapshot.EmissaryGroup && c.by.Group != snapshot.EmissaryGroup:
+		return "change the route's host, or make sure that the object that serves the host accepts the route and forwards requests"
 	case c.reason == NotAttached && c.domain != "":
 		return "make sure that a Host for " + c.domain + " selects the route, and that it does not only redirect or reject requests"
 	case c.reason == NotAttached:

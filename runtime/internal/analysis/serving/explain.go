@@ -49,7 +49,7 @@ func (e *Explainer) Object(o *snapshot.Object) []string {
 	u, p := t.usage(o), t.Problem(o)
 	// An object that left no trace may be meant for another installation.
 	if p.Reason == NotAttached && !t.Routed(o.Ref) && t.explanations(o.Ref) == nil {
-		p.Message += "; or it has another ambassador_id or class"
+		p.Message += "; or it belongs to another class or installation"
 	}
 	found.add("", p.Message)
 	for _, note := range t.uselessRules(o) {

@@ -196,7 +196,7 @@ func brokenGuard(chain *ir.FilterChain, r *ir.Route) cause {
 	for _, f := range chain.HTTP.Filters {
 		applies := any(f.Config) == any(g.Addresses) || any(f.Config) == any(g.Auth) || any(f.Config) == any(g.RateLimit)
 		if status := rejectionStatus(f); applies && status != 0 {
-			return cause{reason: Closed, by: cmp.Or(f.Origins...), status: status, note: "a gateway-wide guard such as the AuthService is invalid"}
+			return cause{reason: Closed, by: cmp.Or(f.Origins...), status: status, note: "a gateway-wide guard is invalid"}
 		}
 	}
 	return cause{}

@@ -102,13 +102,13 @@ func (t *Tracker) describe(reader snapshot.Ref, f failure) string {
 	}
 	switch {
 	case f.reason == NotAttached && f.domain != "":
-		host := "a more specific Host"
+		host := "a more specific virtual host"
 		if f.by != (snapshot.Ref{}) {
 			host = t.name(reader, f.by)
 		}
 		return fmt.Sprintf("%s never arrive, because %s receives %s and does not forward to this route", subject, host, f.domain)
 	case f.reason == NotAttached:
-		return subject + " never arrive, because none of the route's Hosts receives the host and port that it matches"
+		return subject + " never arrive, because none of the route's virtual hosts receives the host and port that it matches"
 	case f.reason == Shadowed && f.partial:
 		return fmt.Sprintf("%s go to %s, which takes precedence unless the Host header has a port", subject, t.name(reader, f.by))
 	case f.reason == Shadowed:
