@@ -87,7 +87,7 @@ func (e *evaluation) forSourceObject(d snapshot.Diagnostic, sel *policySelection
 	if d.Help == "" && !addedByWasm {
 		d.Help = e.Help(&d)
 	}
-	d.Path = e.Source.Field(d.Path)
+	d.Path = e.Source.Cite(d.Path)
 	if addedByWasm {
 		d.Path = ""
 		d.Message = "route added by a Wasm module: " + d.Message

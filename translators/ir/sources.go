@@ -93,6 +93,7 @@ func DescriptorField(i int) string { return "globalRateLimit.descriptors[" + str
 // DefaultLabelField returns the Source.Field of a default label of the Module resource. It is entry i of the other descriptors.
 func DefaultLabelField(i int) string { return "globalRateLimit.entries[" + strconv.Itoa(i) + "]" }
 
+// covers differs from IsBelow in that "requestMirror" does not cover "requestMirror[1]".
 func (s *Source) covers(field string) bool {
 	rest, hasPrefix := strings.CutPrefix(field, s.Field)
 	return hasPrefix && (rest == "" || rest[0] == '.')

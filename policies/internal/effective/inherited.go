@@ -7,6 +7,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // fieldSet has a bit for each element of inheritable.
@@ -143,19 +144,16 @@ func (in *Input) WithoutHeaderChanges() []byte {
 
 // refersTo reports whether the path of a result, a field of the input or of the source object, names the input field.
 func (s Source) refersTo(path, field string) bool {
-	within := func(inner, outer string) bool {
-		return inner == outer || strings.HasPrefix(inner, outer+".") || strings.HasPrefix(inner, outer+"[")
-	}
 	if strings.HasPrefix(path, "spec") {
 		own := s.Field(field)
-		if within(own, path) {
+		if ir.IsBelow(own, path) {
 			return true
 		}
-		return own != s.Field("") && within(path, own)
+		return own != s.Field("") && ir.IsBelow(path, own)
 	}
 	path = strings.TrimPrefix(strings.TrimPrefix(path, "input."), "route.")
 	if list, _, indexed := strings.Cut(path, "["); indexed {
 		path = list
 	}
-	return within(path, field) || within(field, path)
+	return ir.IsBelow(path, field) || ir.IsBelow(field, path)
 }

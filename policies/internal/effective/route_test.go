@@ -73,7 +73,7 @@ func TestMatchLeavesOutTheGeneratedConditions(t *testing.T) {
 	testenv.Equal(t, "headers", r.Match.Headers, []ValueMatch{
 		{"x-forwarded-proto", "exact", "https", false}, {"x-forwarded-proto", "exact", "http", true}, {"x-scheme", "regex", "https", true},
 	})
-	testenv.Equal(t, "regexes", r.Regexes, []Regex{{"https", "spec.rules[0].matches"}})
+	testenv.Equal(t, "regexes", r.Regexes, []Regex{{"https", "spec.rules[0].matches[0].headers"}})
 }
 
 func TestRouteInheritsTheFiltersOfItsChain(t *testing.T) {

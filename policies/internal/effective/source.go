@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -20,8 +21,11 @@ type Source struct {
 	hosts string
 	// timeout and attempts override the fields of timeout_ms and retries.attempts if a header sets them.
 	timeout, attempts string
-	// grpc is set for a GRPCRoute, whose rules have no timeout or retry fields.
+	// grpc is set for a GRPCRoute, whose rules have no fields for paths, timeouts or retries.
 	grpc bool
+	// object and route are set for an HTTP route.
+	object *snapshot.Object
+	route  *ir.Route
 }
 
 type sourceAPI uint8
@@ -38,27 +42,33 @@ const (
 	listenerAPI
 )
 
-// fields maps input fields to source fields. A leading "." is relative to Source.at, and ".." to its parent.
-var fields = map[sourceAPI]map[string]string{
-	mappingAPI: {
-		"hosts": ".hostname", "protocol": ".grpc", "match": ".prefix", "regexes": ".prefix", "match.headers": ".headers", "match.query": ".query_parameters",
-		"rewrite": ".rewrite", "rewrite.pattern": ".regex_rewrite.pattern", "rewrite.host": ".host_rewrite", "redirect": ".host_redirect",
-		"redirect.pattern": ".regex_redirect.pattern", "backends": ".service", "mirrors": ".service", "weight": ".weight", "timeout_ms": ".timeout_ms",
-		"connect_timeout_ms": ".connect_timeout_ms", "idle_timeout_ms": ".idle_timeout_ms", "retries": ".retry_policy",
-		"retries.attempts": ".retry_policy.num_retries", "auth.bypassed": ".bypass_auth", "auth.context": ".auth_context_extensions", "rate_limit": ".labels",
-		"cors": ".cors", "upgrades": ".allow_upgrade", "circuit_breaker": ".circuit_breakers", "load_balancer": ".load_balancer",
-	},
-	tcpMappingAPI: {
-		"hosts": ".host", "name": ".host", "tls": ".host", "ports": ".port", "backends": ".service", "weight": ".weight", "idle_timeout_ms": ".idle_timeout_ms",
-		"circuit_breaker": ".circuit_breakers",
-	},
-	ingressAPI: {"match": ".path", "regexes": ".path", "backends": ".backend"},
-	knativeAPI: {"match": "..path", "timeout_ms": "..timeout", "rewrite": "..rewriteHost", "header_changes": ".appendHeaders", "backends": ".serviceName", "weight": ".percent"},
+var dialects = map[sourceAPI]ir.Dialect{
+	mappingAPI: ir.DialectMapping, tcpMappingAPI: ir.DialectMapping, ingressAPI: ir.DialectIngress, knativeAPI: ir.DialectKnative, gatewayAPI: ir.DialectRule,
+}
+
+// inputSettings maps the fields of input.route to the settings of ir.OwnFields.
+var inputSettings = map[string]string{
+	"match": "matches", "regexes": "matches", "match.path": "matches.path", "match.headers": "matches.headers", "match.query": "matches.queryParams",
+	"rewrite": "urlRewrite.path", "rewrite.pattern": "rewrite.pattern", "rewrite.substitution": "rewrite.substitution",
+	"rewrite.host": "urlRewrite.hostname", "rewrite.auto_host": "urlRewrite.hostnameOfBackend",
+	"redirect": "requestRedirect", "redirect.host": "requestRedirect.hostname", "redirect.path": "requestRedirect.path.replaceFullPath",
+	"redirect.pattern": "requestRedirect.path.pattern", "backends": "backendRefs", "weight": "matches.share",
+	"timeout_ms": "timeouts.request", "idle_timeout_ms": "timeouts.idle", "connect_timeout_ms": "backend.connectTimeout",
+	"retries": "retry", "retries.attempts": "retry.attempts", "retries.per_try_timeout_ms": "retry.perTryTimeout",
+	"auth.bypassed": "authService.bypass", "auth.context": "authService.contextExtensions", "rate_limit": "globalRateLimit",
+	"protocol": "backend.httpVersion", "cors": "cors", "upgrades": "upgrades", "circuit_breaker": "circuitBreaker",
+	"load_balancer": "loadBalancer", "load_balancer.session_persistence": "sessionPersistence",
+}
+
+// otherFields has the source fields for the input fields that are not one setting of a route, such as its hosts or all its header
+// changes. A leading "." is relative to Source.at.
+var otherFields = map[sourceAPI]map[string]string{
+	mappingAPI:    {"hosts": ".hostname", "redirect": ".host_redirect", "mirrors": ".service"},
+	tcpMappingAPI: {"hosts": ".host", "name": ".host", "tls": ".host", "ports": ".port"},
+	knativeAPI:    {"header_changes": ".appendHeaders"},
 	gatewayAPI: {
-		"hosts": "spec.hostnames", "ports": "spec.parentRefs", "cleartext": "spec.parentRefs", "match": ".matches", "regexes": ".matches", "rewrite": ".filters",
-		"redirect": ".filters", "header_changes": ".filters", "mirrors": ".filters", "backends": ".backendRefs", "weight": ".backendRefs",
-		"timeout_ms": ".timeouts.request", "retries": ".retry", "retries.attempts": ".retry.attempts", "retries.per_try_timeout_ms": ".timeouts.backendRequest",
-		"parents": "spec.parentRefs", "cors": ".filters", "load_balancer.session_persistence": ".sessionPersistence",
+		"hosts": "spec.hostnames", "ports": "spec.parentRefs", "cleartext": "spec.parentRefs", "parents": "spec.parentRefs",
+		"match": ".matches", "regexes": ".matches", "header_changes": ".filters", "mirrors": ".filters",
 	},
 	hostAPI: {
 		"name": ".hostname", "cleartext": ".requestPolicy.insecure.action", "tls": ".tlsSecret", "tls.min_version": ".tls.min_tls_version",
@@ -68,9 +78,33 @@ var fields = map[sourceAPI]map[string]string{
 	listenerAPI:    {"name": ".hostname", "ports": ".port", "protocol": ".protocol", "cleartext": ".protocol", "tls": ".tls"},
 }
 
-// Field returns the source field for a path such as "retries.attempts", or the nearest enclosing field.
+// Field returns the source field for a path such as "retries.attempts", or the nearest enclosing field. The object need not have it.
 // A path below spec or metadata is returned unchanged.
-func (s Source) Field(path string) string {
+func (s Source) Field(path string) string { return s.locate(path, s.ownFields().ToWrite) }
+
+// Cite is like Field, but prefers the field that has set the value, as regex_headers can for "match.headers". It decodes the object.
+func (s Source) Cite(path string) string {
+	// An Ingress has one field for each setting. It can also have thousands of routes, each of which would decode it.
+	hasAlternatives := s.api == mappingAPI || s.api == gatewayAPI
+	var document any
+	if s.route == nil || !hasAlternatives || json.Unmarshal(s.object.Raw, &document) != nil {
+		return s.Field(path)
+	}
+	own := s.ownFields()
+	return s.locate(path, func(setting string) string {
+		if _, isInherited := s.route.Sources.Of(setting); isInherited {
+			return own.ToWrite(setting)
+		}
+		return cmp.Or(own.Written(document, setting), own.ToWrite(setting))
+	})
+}
+
+func (s Source) ownFields() ir.OwnFields {
+	return ir.OwnFields{Dialect: dialects[s.api], At: cmp.Or(s.at, "spec"), Route: s.route}
+}
+
+// locate shortens a path until it has a source field. fieldOf returns the field of a setting, or "".
+func (s Source) locate(path string, fieldOf func(setting string) string) string {
 	if strings.HasPrefix(path, "spec") || strings.HasPrefix(path, "metadata") {
 		return path
 	}
@@ -79,24 +113,35 @@ func (s Source) Field(path string) string {
 	}
 	at := cmp.Or(s.at, "spec")
 	for ; path != ""; path = parent(path, ".[") {
-		switch field := fields[s.api][path]; {
+		switch field := otherFields[s.api][path]; {
 		case path == "hosts" && s.hosts != "":
 			return s.hosts
 		case path == "timeout_ms" && s.timeout != "":
 			return s.timeout
 		case path == "retries.attempts" && s.attempts != "":
 			return s.attempts
-		case s.grpc && (strings.HasPrefix(field, ".timeouts") || strings.HasPrefix(field, ".retry")):
-			return at
-		case strings.HasPrefix(field, ".."):
-			return parent(at, ".") + field[1:]
 		case strings.HasPrefix(field, "."):
 			return at + field
 		case field != "":
 			return field
+		case s.hasSetting(path):
+			if field := fieldOf(inputSettings[path]); field != "" {
+				return field
+			}
 		}
 	}
 	return at
+}
+
+// hasSetting reports whether an input field is a setting, and the object's kind does not lack that part of its dialect.
+func (s Source) hasSetting(path string) bool {
+	switch {
+	case s.api == tcpMappingAPI:
+		return slices.Contains([]string{"backends", "weight", "idle_timeout_ms", "circuit_breaker"}, path)
+	case s.grpc && (path == "timeout_ms" || path == "match.path" || ir.IsBelow(path, "retries")):
+		return false
+	}
+	return inputSettings[path] != ""
 }
 
 func parent(path, separators string) string {
@@ -105,13 +150,13 @@ func parent(path, separators string) string {
 
 // SourceField returns the source field for a field of a route's input, such as "match".
 func SourceField(f *ir.RouteFragment, path string) string {
-	return routeSource(f.Origin, f).Field(path)
+	return routeSource(f.Origin, f).Cite(path)
 }
 
 const gatewayGroup = "gateway.networking.k8s.io"
 
 func routeSource(o *snapshot.Object, f *ir.RouteFragment) Source {
-	s := Source{at: f.At}
+	s := Source{at: f.At, object: o, route: f.Route}
 	rule, _, inRule := strings.Cut(f.At, ".http.")
 	switch spec, _ := o.Spec.(*v3alpha1.MappingSpec); {
 	case spec != nil:
@@ -155,11 +200,11 @@ func (s Source) regexField(part, name string) string {
 	return "spec.regex_headers." + name
 }
 
-func (s Source) headerField(inMapping string) string {
+func (s Source) headerField(setting, inMapping string) string {
 	if s.api == mappingAPI {
 		return inMapping
 	}
-	return s.Field("header_changes")
+	return cmp.Or(s.ownFields().ToWrite(setting), s.Field("header_changes"))
 }
 
 // sourceRule holds the parts of a Gateway API rule that the IR does not preserve.

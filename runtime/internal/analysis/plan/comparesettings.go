@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // This file compares two descriptions.
@@ -119,7 +121,7 @@ func asDroppedTLS(removed *Setting, now []Setting) *Setting {
 // comesWithGuard reports whether the setting is a part of a guard, such as jwt, that only one description has.
 func (d difference) comesWithGuard(old, now []Setting) bool {
 	guard, _, isPart := strings.Cut(d.field(), ".")
-	belongs := func(s Setting) bool { return isBelow(s.Field, guard) }
+	belongs := func(s Setting) bool { return ir.IsBelow(s.Field, guard) }
 	return isPart && cmp.Or(d.now, d.old).origin.at != "" && slices.ContainsFunc(old, belongs) != slices.ContainsFunc(now, belongs)
 }
 
@@ -166,7 +168,7 @@ func (d difference) isOfDefaults() bool {
 		isSetByObject := source.Object.Name != "" && !source.isImplied
 		return isSetByObject || source.IsUnknown || source.Field != "" || s.origin.translator != ""
 	}
-	isWithin := func(parent string) bool { return isBelow(d.setting().FieldWithoutBackend(), parent) }
+	isWithin := func(parent string) bool { return ir.IsBelow(d.setting().FieldWithoutBackend(), parent) }
 	decidesDestination := slices.ContainsFunc([]string{"matches", "backendRefs", "backend.tls", "requestRedirect", "response"}, isWithin)
 	isTrafficSetting := (d.effect() == NoEffect || d.effect() == Limit) && !decidesDestination
 	return isTrafficSetting && !d.mayReject && !isChosen(d.old) && !isChosen(d.now)

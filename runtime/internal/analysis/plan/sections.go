@@ -57,7 +57,7 @@ func (s Section) Title() string {
 func (d *Describer) Lines(settings []Setting) []Line {
 	lines := []Line{}
 	for _, s := range settings {
-		if !isBelow(s.Field, "matches") {
+		if !ir.IsBelow(s.Field, "matches") {
 			lines = append(lines, Line{s.Field, s.Value, s.Source()})
 		}
 	}

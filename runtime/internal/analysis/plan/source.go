@@ -114,7 +114,7 @@ func (d *Describer) translatorOf(ref snapshot.Ref) string {
 
 // mergedBy names the merge policy that may have taken a setting of the route's object from another object, or returns "".
 func (d *Describer) mergedBy(own snapshot.Ref, field string) string {
-	if isBelow(field, "matches") || isBelow(field, "backendRefs") {
+	if ir.IsBelow(field, "matches") || ir.IsBelow(field, "backendRefs") {
 		return ""
 	}
 	return d.index().merges[own]
@@ -172,7 +172,7 @@ func (d *Describer) sourceOf(s Setting) Source {
 	case o.at != "":
 		source = d.featureSource(o)
 	case o.route == nil && isUsual(o.field, s.Value):
-	case isBelow(o.field, "customFilter") && o.object != snapshot.Ref{}:
+	case ir.IsBelow(o.field, "customFilter") && o.object != snapshot.Ref{}:
 		source = Source{Object: o.object, By: d.translatorOfFilter(o)}
 	case o.object != snapshot.Ref{}:
 		source = Source{Object: o.object}
@@ -249,7 +249,7 @@ func (d *Describer) featureSource(o origin) Source {
 		o.object = first(o.route.Origins)
 	}
 	document := d.document(o.object)
-	if path, exists := find(document, o.at); !exists && strings.HasPrefix(path, "metadata") {
+	if path, value := ir.FindField(document, o.at); value == nil && strings.HasPrefix(path, "metadata") {
 		// A translator's default names the annotation that would replace it.
 		return Source{By: strings.TrimSuffix("default of "+d.translatorOf(o.object), " of ")}
 	}
@@ -258,7 +258,7 @@ func (d *Describer) featureSource(o origin) Source {
 
 // refined returns the path of a setting's field in a RoutePolicy, if that is below at, and else at.
 func refined(document any, at, field string) string {
-	path, _ := find(document, "spec."+field)
+	path, _ := ir.FindField(document, "spec."+field)
 	isBesideGuard := path == "spec.skipAuthenticationFrom"
 	if strings.HasPrefix(path, at) || isBesideGuard {
 		return path
@@ -278,7 +278,7 @@ func (o origin) hasCeiling() bool {
 // isMirrorFilter is false for a shadow Mapping, and for the connection and header changes of a mirror.
 func (o origin) isMirrorFilter() bool {
 	isIndirect := o.serverField != "" || strings.Contains(o.field, ".requestHeaders")
-	return isBelow(o.field, "requestMirror") && !isIndirect && o.object == first(o.route.Origins)
+	return ir.IsBelow(o.field, "requestMirror") && !isIndirect && o.object == first(o.route.Origins)
 }
 
 func (d *Describer) routeSource(s Setting) Source {
@@ -295,7 +295,7 @@ func (d *Describer) routeSource(s Setting) Source {
 		}
 		return source
 	}
-	if path, exists := d.ownField(o.route, o.field); exists {
+	if path := d.ownField(o.route, o.field); path != "" {
 		// A Mapping's tls only names a TLSContext, and a translator puts the backends of canaries into the rules of an Ingress.
 		isIngressRule := own.Kind == "Ingress" && path == "spec.rules"
 		isReference := path == "spec.tls" || isIngressRule
@@ -320,7 +320,7 @@ func (d *Describer) routeSource(s Setting) Source {
 func (d *Describer) policyResponseSource(r *ir.Route, field string) (source Source, exists bool) {
 	isClosed := r.Direct != nil && r.Direct.Reason == ir.ReasonInvalidPolicy
 	switch {
-	case isClosed && isBelow(field, "response") && len(r.Policies) > 0:
+	case isClosed && ir.IsBelow(field, "response") && len(r.Policies) > 0:
 		return Source{Object: r.Policies[0]}, true // A closed route lists only the policies that close it.
 	case r.HasPolicyResponse() && field == "responseHeaders.set.content-type":
 		record, isRecorded := r.Sources.Of("response")
