@@ -47,6 +47,18 @@ func Covering(pattern string) iter.Seq[string] {
 	}
 }
 
+// Rank is higher for the pattern that Covering yields first, and equal for all exact names. It is 0 for "", which stands for no pattern.
+func Rank(pattern string) int {
+	const step = 1 << 16 // No pattern is that long.
+	switch {
+	case pattern == "" || strings.HasSuffix(pattern, "*"):
+		return len(pattern)
+	case pattern[0] == '*':
+		return step + len(pattern)
+	}
+	return 2 * step
+}
+
 // Lookup returns the value of the first pattern of Covering that has one, or nil.
 func Lookup[T any](byPattern map[string]*T, pattern string) *T {
 	for wider := range Covering(pattern) {

@@ -4,42 +4,21 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// domainRank orders domains that match one host: Envoy looks for the exact domain, then for the longest "*suffix", then
-// for the longest "prefix*", then for "*" (Envoy docs: config.route.v3.VirtualHost domains).
-type domainRank struct{ kind, length int }
-
-func (a domainRank) better(b domainRank) bool {
-	return a.kind > b.kind || a.kind == b.kind && a.length > b.length
-}
-
-// matchDomain compares a domain with a lower-case host. A wildcard matches at least one character.
-func matchDomain(domain, host string) (domainRank, bool) {
-	domain = strings.ToLower(domain)
-	switch {
-	case domain == "*":
-		return domainRank{kind: 1}, true
-	case domain == host:
-		return domainRank{4, len(domain)}, true
-	case strings.HasPrefix(domain, "*"):
-		return domainRank{3, len(domain)}, len(host) >= len(domain) && strings.HasSuffix(host, domain[1:])
-	case strings.HasSuffix(domain, "*"):
-		return domainRank{2, len(domain)}, len(host) >= len(domain) && strings.HasPrefix(host, domain[:len(domain)-1])
-	}
-	return domainRank{}, false
-}
-
-// bestDomain returns the virtual host's most specific domain that matches the host.
-func bestDomain(v *ir.VirtualHost, host string) (domain string, rank domainRank, ok bool) {
-	for _, d := range v.Domains {
-		if r, match := matchDomain(d, host); match && (!ok || r.better(rank)) {
-			domain, rank, ok = d, r, true
+// bestDomain returns the most specific domain that matches a lower-case host, or "" (Envoy docs: config.route.v3.VirtualHost domains).
+func bestDomain(domains []string, host string) (best string) {
+	for _, d := range domains {
+		if hostname.Covers(strings.ToLower(d), host) && isMoreSpecific(d, best) {
+			best = d
 		}
 	}
-	return domain, rank, ok
+	return best
 }
+
+func isMoreSpecific(domain, than string) bool { return hostname.Rank(domain) > hostname.Rank(than) }
 
 // routedHost returns the name by which Envoy selects the virtual host.
 func routedHost(rc *ir.RouteConfig, authority string) string {
@@ -50,19 +29,20 @@ func routedHost(rc *ir.RouteConfig, authority string) string {
 }
 
 // bestVirtualHost returns the virtual host with the most specific domain for a lower-case host, or nil.
-func bestVirtualHost(rc *ir.RouteConfig, host string) (best *ir.VirtualHost, domain string, rank domainRank) {
+func bestVirtualHost(rc *ir.RouteConfig, host string) (best *ir.VirtualHost, domain string) {
 	for _, v := range rc.VirtualHosts {
-		if d, r, ok := bestDomain(v, host); ok && r.better(rank) {
-			best, domain, rank = v, d, r
+		if d := bestDomain(v.Domains, host); isMoreSpecific(d, domain) {
+			best = v
+			domain = d
 		}
 	}
-	return best, domain, rank
+	return best, domain
 }
 
 // pickVirtualHost finds the virtual host for the authority, and records near misses as candidates.
 func pickVirtualHost(rc *ir.RouteConfig, authority string, t *Trace) *ir.VirtualHost {
 	host := routedHost(rc, authority)
-	best, bestName, bestRank := bestVirtualHost(rc, host)
+	best, bestName := bestVirtualHost(rc, host)
 	if best != nil {
 		t.VirtualHost = &Step{Name: best.Name, Why: fmt.Sprintf("domain %q", bestName), Origins: best.Origins}
 	}
@@ -75,14 +55,14 @@ func pickVirtualHost(rc *ir.RouteConfig, authority string, t *Trace) *ir.Virtual
 			continue
 		}
 		c := Candidate{Kind: "virtual host", Name: v.Name, Origins: v.Origins}
-		if d, _, ok := bestDomain(v, host); ok {
+		if d := bestDomain(v.Domains, host); d != "" {
 			c.Match, c.Reason = fmt.Sprintf("domain %q", d), fmt.Sprintf("domain %q is more specific", bestName)
-		} else if d, rank, ok := bestDomain(v, bare); ok && port != "" && rank.kind > bestRank.kind {
+		} else if d := bestDomain(v.Domains, bare); port != "" && isMoreSpecific(d, bestName) {
 			c.Match, c.Reason = fmt.Sprintf("domain %q", d), fmt.Sprintf("the request's host %q has a port, the domain has none", host)
 			if port == fmt.Sprint(t.Request.Port) {
 				c.Reason += "; strip_matching_host_port: true in the Module resource removes it"
 			}
-		} else if d, rank, ok := bestDomain(v, fmt.Sprintf("%s:%d", host, t.Request.Port)); ok && port == "" && rank.kind > bestRank.kind {
+		} else if d := bestDomain(v.Domains, fmt.Sprintf("%s:%d", host, t.Request.Port)); port == "" && isMoreSpecific(d, bestName) {
 			c.Match, c.Reason = fmt.Sprintf("domain %q", d), fmt.Sprintf("the domain has a port, the request's host %q has none", host)
 		} else {
 			continue

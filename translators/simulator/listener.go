@@ -1,10 +1,12 @@
 package simulator
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -81,52 +83,82 @@ func describeConnection(r Request) string {
 	return fmt.Sprintf("TLS for %q", strings.ToLower(r.SNI))
 }
 
-// pickChain follows Envoy's filter chain matching. It tries the exact server name, then wildcards from longest to
-// shortest, then chains without server names. Among the chains found, it prefers the matching transport protocol to an
-// unset one. Envoy does not backtrack: a server name that has only the wrong transport protocol ends the search (Envoy
-// docs: FilterChainMatch).
-func pickChain(l *ir.Listener, r Request) (chain *ir.FilterChain, why string) {
-	transport, name := "raw_buffer", ""
+// ChainChoice is the result of MatchChain.
+type ChainChoice struct {
+	// Chain is nil if the listener rejects the connection.
+	Chain *ir.FilterChain
+	// serverName is the name or wildcard at which the search has ended, if hasName is set. transport is the detected protocol.
+	serverName, transport string
+	hasName               bool
+}
+
+// MatchChain follows Envoy's filter chain matching for a lower-case server name. It tries the exact name, then wildcards from longest
+// to shortest, then chains without server names. Among the chains found, it prefers the matching transport protocol to an unset
+// one. Envoy does not backtrack: a server name that has only the wrong transport protocol ends the search (Envoy docs:
+// FilterChainMatch).
+//
+// withName returns the chains that list a name, or those without names for "". A caller with many connections can use an index.
+func MatchChain(l *ir.Listener, tls bool, serverName string, withName func(string) []*ir.FilterChain) ChainChoice {
+	choice := ChainChoice{transport: "raw_buffer"}
 	switch {
 	case l.UDP:
-		transport, name = "quic", strings.ToLower(r.SNI)
-	case r.TLS && inspectsTLS(l):
-		transport, name = "tls", strings.ToLower(r.SNI)
+		choice.transport = "quic"
+	case tls && inspectsTLS(l):
+		choice.transport = "tls"
+	default:
+		serverName = ""
 	}
-	for _, wanted := range serverNames(name) {
-		var within []*ir.FilterChain
+	for _, name := range serverNames(serverName) {
+		for _, c := range withName(name) {
+			choice.serverName = name
+			choice.hasName = true
+			if c.Match.Transport == choice.transport {
+				choice.Chain = c
+				return choice
+			}
+			if c.Match.Transport == "" {
+				choice.Chain = cmp.Or(choice.Chain, c)
+			}
+		}
+		if choice.hasName {
+			break
+		}
+	}
+	return choice
+}
+
+// pickChain returns the chain for a request, and the reason for that choice.
+func pickChain(l *ir.Listener, r Request) (chain *ir.FilterChain, why string) {
+	choice := MatchChain(l, r.TLS, strings.ToLower(r.SNI), func(name string) (chains []*ir.FilterChain) {
 		for _, c := range l.Chains {
-			if wanted == "" && len(c.Match.ServerNames) == 0 || wanted != "" && slices.Contains(c.Match.ServerNames, wanted) {
-				within = append(within, c)
+			if hasServerName(c, name) {
+				chains = append(chains, c)
 			}
 		}
-		if len(within) == 0 {
-			continue
-		}
-		for _, want := range []string{transport, ""} {
-			for _, c := range within {
-				if c.Match.Transport == want {
-					return c, describeChain(wanted, want)
-				}
-			}
-		}
-		return nil, fmt.Sprintf("%s exists, but not for transport protocol %q", describeChain(wanted, ""), transport)
+		return chains
+	})
+	switch {
+	case choice.Chain != nil:
+		return choice.Chain, describeChain(choice.serverName, choice.Chain.Match.Transport)
+	case choice.hasName:
+		return nil, fmt.Sprintf("%s exists, but not for transport protocol %q", describeChain(choice.serverName, ""), choice.transport)
 	}
 	return nil, fmt.Sprintf("no filter chain matches %s", describeConnection(r))
 }
 
 // serverNames returns Envoy's lookup keys for a server name: the name, its wildcards, and "" for chains without names.
 func serverNames(name string) []string {
-	names := []string{}
-	if name != "" {
-		names = append(names, name)
-		for i := 1; i < len(name)-1; i++ {
-			if name[i] == '.' {
-				names = append(names, "*"+name[i:])
-			}
-		}
+	names := slices.Collect(hostname.CoveringByLabel(cmp.Or(name, "*")))
+	names[len(names)-1] = "" // It is "*".
+	return names
+}
+
+// hasServerName reports whether a chain has one of the keys of serverNames.
+func hasServerName(c *ir.FilterChain, key string) bool {
+	if key == "" {
+		return len(c.Match.ServerNames) == 0
 	}
-	return append(names, "")
+	return slices.Contains(c.Match.ServerNames, key)
 }
 
 // inspectsTLS reports whether the listener has the TLS inspector, which Envoy adds automatically if a filter chain match
@@ -177,9 +209,7 @@ func addChainCandidates(l *ir.Listener, chosen *ir.FilterChain, r Request, t *Tr
 		if c == chosen {
 			continue
 		}
-		at := slices.IndexFunc(names, func(n string) bool {
-			return n == "" && len(c.Match.ServerNames) == 0 || n != "" && slices.Contains(c.Match.ServerNames, n)
-		})
+		at := slices.IndexFunc(names, func(key string) bool { return hasServerName(c, key) })
 		if at < 0 || !r.TLS && len(c.Match.ServerNames) > 0 {
 			continue
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -127,22 +128,22 @@ func TestListenerBehindATLSLoadBalancerAcceptsOnlyHTTPS(t *testing.T) {
 
 func TestListenerRanksByTheNameThatItServes(t *testing.T) {
 	t.Parallel()
-	exact, wildcard, rejected := domainRank{4, len("a.test")}, domainRank{kind: 1}, domainRank{kind: -1}
+	exact, wildcard, rejected := hostname.Rank("a.test"), hostname.Rank("*"), -1
 	when := func(c ir.ValueMatch) site { return site{domain: "*", route: forwardTo("web", prefixMatch("/", c))} }
 	except := exactValue(ir.HostHeader, "a.test")
 	except.Invert = true
 	for name, c := range map[string]struct {
 		site site
-		want domainRank
+		want int
 	}{
 		"domain":                 {site{}, exact},
-		"other domain":           {site{domain: "b.test"}, domainRank{}},
+		"other domain":           {site{domain: "b.test"}, 0},
 		"no chain":               {site{chain: httpChain("", "tls")}, rejected},
 		"failed handshake":       {site{chain: &ir.FilterChain{TLS: &ir.DownstreamTLS{}}}, rejected},
 		"TCP":                    {site{chain: &ir.FilterChain{TCP: &ir.TCPChain{}}}, wildcard},
-		"no route configuration": {site{chain: httpChain("gone", "")}, domainRank{}},
-		"only a probe":           {site{route: &ir.Route{Origins: origin("Module", "ambassador")}}, domainRank{}},
-		"only a 421":             {site{route: &ir.Route{Direct: &ir.DirectResponse{Status: 421, Reason: ir.ReasonMisdirected}}}, domainRank{}},
+		"no route configuration": {site{chain: httpChain("gone", "")}, 0},
+		"only a probe":           {site{route: &ir.Route{Origins: origin("Module", "ambassador")}}, 0},
+		"only a 421":             {site{route: &ir.Route{Direct: &ir.DirectResponse{Status: 421, Reason: ir.ReasonMisdirected}}}, 0},
 		"host condition":         {when(exactValue(ir.HostHeader, "a.test")), exact},
 		"other host":             {when(exactValue(ir.HostHeader, "b.test")), wildcard},
 		"excluded host":          {when(except), wildcard},

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -85,10 +86,10 @@ func bestForHost(p *ir.Program, r Request, listeners []*ir.Listener) (best []*ir
 	if len(listeners) < 2 {
 		return listeners
 	}
-	var bestRank domainRank
+	var bestRank int
 	for i, l := range listeners {
 		rank := hostRank(p, r, l)
-		if i == 0 || rank.better(bestRank) {
+		if i == 0 || rank > bestRank {
 			best, bestRank = nil, rank
 		}
 		if rank == bestRank {
@@ -100,34 +101,32 @@ func bestForHost(p *ir.Program, r Request, listeners []*ir.Listener) (best []*ir
 
 // hostRank returns the rank of the most specific name under which a listener serves the request's host. A listener without routes
 // for the host ranks below "*", and one that rejects the connection lower still.
-func hostRank(p *ir.Program, r Request, l *ir.Listener) domainRank {
+func hostRank(p *ir.Program, r Request, l *ir.Listener) int {
 	chain, _ := pickChain(l, r)
 	if chain == nil || handshakeFailure(chain, r) != "" {
-		return domainRank{kind: -1}
+		return -1
 	}
 	if chain.HTTP == nil {
-		_, rank, _ := bestDomain(&ir.VirtualHost{Domains: append([]string{"*"}, chain.Match.ServerNames...)}, r.SNI)
-		return rank
+		return hostname.Rank(bestDomain(append([]string{"*"}, chain.Match.ServerNames...), r.SNI))
 	}
 	rc := findRouteConfig(p, chain.HTTP.RouteConfig)
 	if rc == nil {
-		return domainRank{}
+		return 0
 	}
 	host := routedHost(rc, r.Host)
-	vhost, _, rank := bestVirtualHost(rc, host)
+	vhost, domain := bestVirtualHost(rc, host)
 	if vhost == nil || !slices.ContainsFunc(vhost.Routes, servesRequests) {
-		return domainRank{}
+		return 0
 	}
 	// A Mapping or Ingress under a wildcard Host names its host in a condition.
 	for _, route := range vhost.Routes {
 		for i := range route.Match.Headers {
 			if h := &route.Match.Headers[i]; h.Name == ir.HostHeader && !h.Invert && compareValue(h, host) {
-				exact, _ := matchDomain(host, host)
-				return exact
+				return hostname.Rank(host)
 			}
 		}
 	}
-	return rank
+	return hostname.Rank(domain)
 }
 
 // servesRequests is false for the routes that a virtual host has even if no object routes its name: the probes of the Module

@@ -75,7 +75,7 @@ func (x *Tables) areaSource(config *ir.RouteConfig, host *ir.VirtualHost) *areaS
 		x.serving(pattern, nil, func(t *table, name string) {
 			switch {
 			case t.host == host:
-			case t.isOn(c.sockets) && rank(name) > rank(pattern):
+			case t.isOn(c.sockets) && hostname.Rank(name) > hostname.Rank(pattern):
 				// Requests for a.test never reached the virtual host of *.test.
 				a.OtherHosts = append(a.OtherHosts, name)
 			case slices.ContainsFunc(t.host.Routes, servesContent):
@@ -205,7 +205,7 @@ func (x *Tables) scopes(a *Area, names []string) (tables []*table, scopes map[*t
 // tookPrecedence reports whether a name had its own virtual host, which took requests before the area's pattern.
 func (a *Area) tookPrecedence(name, pattern string) bool {
 	_, listed := slices.BinarySearch(a.OtherHosts, name)
-	return listed && rank(name) > rank(pattern)
+	return listed && hostname.Rank(name) > hostname.Rank(pattern)
 }
 
 // excludesHosts reports whether no request for the name belonged to the area's pattern. If *.shop.test had its own virtual host,

@@ -41,7 +41,7 @@ type connection struct {
 func connections(base, next side) []*connection {
 	was, now := indexChains(base.listener), indexChains(next.listener)
 	// The baseline's server names matter too. If its chain for admin.test is gone, that name may now match the chain for *.test.
-	names := slices.AppendSeq(slices.AppendSeq([]string{""}, maps.Keys(was)), maps.Keys(now))
+	names := slices.AppendSeq(slices.AppendSeq([]string{""}, maps.Keys(was.byName)), maps.Keys(now.byName))
 	slices.Sort(names)
 	var out []*connection
 	byConfig := map[[2]*ir.RouteConfig]*connection{}

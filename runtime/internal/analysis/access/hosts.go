@@ -92,7 +92,7 @@ func (m hostMap) selector(s *solver, p domainPair) []condition {
 	}
 	for _, other := range m.pairs[m.next.hosts[p.next]] {
 		// Closing requests for *.test must leave out a.test, if that has its own virtual host in the baseline.
-		takesPrecedence := rank(other.base) > rank(p.base) && m.base.hosts[other.base] != m.base.hosts[p.base]
+		takesPrecedence := hostname.Rank(other.base) > hostname.Rank(p.base) && m.base.hosts[other.base] != m.base.hosts[p.base]
 		if !takesPrecedence {
 			continue
 		}
@@ -275,10 +275,10 @@ func requiresOtherHost(c condition, domains []condition) bool {
 
 // intercepted returns the conditions of a domain or route that takes the request before the candidate on either side, or nil.
 func (at *site) intercepted(s *solver, r request) []condition {
-	if d := at.hosts.next.pick(r[hostField]); rank(d) > rank(at.domains.next) {
+	if d := at.hosts.next.pick(r[hostField]); hostname.Rank(d) > hostname.Rank(at.domains.next) {
 		return []condition{at.hosts.next.condition(d)}
 	}
-	if d := at.hosts.base.pick(r[hostField]); rank(d) > rank(at.domains.base) {
+	if d := at.hosts.base.pick(r[hostField]); hostname.Rank(d) > hostname.Rank(at.domains.base) {
 		return []condition{at.hosts.base.condition(d)}
 	}
 	if earlier := at.tables.next.intercepted(s, r, at.candidate.next); earlier != nil {

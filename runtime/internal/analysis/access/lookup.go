@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/destination"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/simulator"
 )
 
 // Names for example requests that match a wildcard and no exact domain.
@@ -136,50 +137,32 @@ func counterpart(p *ir.Program, l *ir.Listener) (best *ir.Listener) {
 }
 
 // chainIndex holds the chains of a listener by server name; "" is for chains that match any.
-type chainIndex map[string][]*ir.FilterChain
-
-func indexChains(l *ir.Listener) chainIndex {
-	if l == nil {
-		return nil
-	}
-	index := make(chainIndex, len(l.Chains))
-	for _, c := range l.Chains {
-		if len(c.Match.ServerNames) == 0 {
-			index[""] = append(index[""], c)
-		}
-		for _, name := range c.Match.ServerNames {
-			index[name] = append(index[name], c)
-		}
-	}
-	return index
+type chainIndex struct {
+	listener *ir.Listener
+	byName   map[string][]*ir.FilterChain
 }
 
-// pick follows Envoy's filter chain match. It returns nil if no chain matches or the handshake cannot succeed.
+func indexChains(l *ir.Listener) chainIndex {
+	l = cmp.Or(l, &ir.Listener{})
+	byName := make(map[string][]*ir.FilterChain, len(l.Chains))
+	for _, c := range l.Chains {
+		if len(c.Match.ServerNames) == 0 {
+			byName[""] = append(byName[""], c)
+		}
+		for _, name := range c.Match.ServerNames {
+			byName[name] = append(byName[name], c)
+		}
+	}
+	return chainIndex{l, byName}
+}
+
+// pick returns nil if no chain matches or the handshake cannot succeed.
 func (index chainIndex) pick(tls bool, serverName string) *ir.FilterChain {
-	var chains []*ir.FilterChain
-	for name := range hostname.CoveringByLabel(serverName) {
-		chains = index[name]
-		if chains != nil {
-			break
-		}
-	}
-	if chains == nil {
-		chains = index[""]
-	}
-	var best *ir.FilterChain
-	for _, c := range chains {
-		wantsTLS := c.Match.Transport != "raw_buffer"
-		switch {
-		case c.Match.Transport == "":
-			best = cmp.Or(best, c) // A chain that names the transport takes precedence.
-		case wantsTLS == tls:
-			best = c
-		}
-	}
-	if best == nil || !speaksTransport(best, tls) {
+	chain := simulator.MatchChain(index.listener, tls, serverName, func(name string) []*ir.FilterChain { return index.byName[name] }).Chain
+	if chain == nil || !speaksTransport(chain, tls) {
 		return nil
 	}
-	return best
+	return chain
 }
 
 // speaksTransport reports whether the chain can serve a client that does or does not start a TLS handshake.
@@ -217,20 +200,8 @@ func indexHosts(s side) hostIndex {
 			}
 		}
 	}
-	slices.SortStableFunc(index.wildcards, func(a, b string) int { return rank(b) - rank(a) })
+	slices.SortStableFunc(index.wildcards, func(a, b string) int { return hostname.Rank(b) - hostname.Rank(a) })
 	return index
-}
-
-// rank is higher for a domain that takes precedence, and lowest for "", which stands for no domain.
-func rank(domain string) int {
-	const step = 1 << 16
-	switch {
-	case domain == "" || strings.HasSuffix(domain, "*"):
-		return len(domain)
-	case domain[0] == '*':
-		return step + len(domain)
-	}
-	return 2 * step
 }
 
 func (index hostIndex) condition(name string) condition {

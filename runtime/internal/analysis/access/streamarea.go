@@ -97,7 +97,7 @@ func (a *Area) serverNamesIn(index chainIndex) (names []string) {
 		if !hostname.IsWildcard(pattern) {
 			continue
 		}
-		for _, name := range slices.Sorted(maps.Keys(index)) {
+		for _, name := range slices.Sorted(maps.Keys(index.byName)) {
 			isNarrower := name != "" && name != pattern && hostname.Covers(pattern, name)
 			if isNarrower && !a.excludesHosts(name, pattern) {
 				names = append(names, name)
