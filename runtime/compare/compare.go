@@ -3,16 +3,12 @@
 package compare
 
 import (
-	"fmt"
 	"io"
 	"slices"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
-	"github.com/chancery-gateway/chancery/runtime/internal/analysis/routetable"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
-	"github.com/chancery-gateway/chancery/runtime/trace"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -51,23 +47,17 @@ type Report struct {
 	// Settings are the effective settings that change on routes and listeners. Only their JSON form is stable.
 	Settings []plan.Change `json:"settings"`
 
-	// old and now let Write group the routes by their source objects.
-	old, now routeTable
-	// keys has the key in those tables for each of Routes. Unlike a name, it has the values of headers.
-	keys []string
-	// settingsOf has the Settings of each new route.
-	settingsOf map[*ir.Route][]*plan.Change
+	// routes has the details of Routes, by which Write groups them.
+	routes []routeChange
 }
 
 // Results compares two results.
 func Results(a, b *translators.Result) *Report {
-	r := &Report{Settings: plan.Compare(a, b), old: routesByMatch(a.Program), now: routesByMatch(b.Program)}
-	r.settingsOf = plan.ByRoute(r.Settings)
+	r := &Report{Settings: plan.Compare(a, b), Routes: []Change{}}
 	r.Objects = diff(objectHashes(a.Snapshot), objectHashes(b.Snapshot))
-	r.Routes = diff(r.old.contents, r.now.contents)
-	for i := range r.Routes {
-		r.keys = append(r.keys, r.Routes[i].Name)
-		r.describe(&r.Routes[i])
+	r.routes = changedRoutes(a.Program, b.Program, r.Settings)
+	for _, c := range r.routes {
+		r.Routes = append(r.Routes, c.Change)
 	}
 	r.Resources = diff(resourceVersions(a.Resources), resourceVersions(b.Resources))
 	r.Drains = exported(plan.DrainsWithPatches(a, b))
@@ -108,116 +98,6 @@ func objectHashes(s *snapshot.Snapshot) map[string]string {
 		}
 	}
 	return all
-}
-
-// routeTable holds the routes of a program by key, and its virtual hosts by route configuration and domain.
-type routeTable struct {
-	program *ir.Program
-	// contents has each route as JSON.
-	contents map[string]string
-	places   map[string]routePlace
-	hosts    map[string]map[string]*ir.VirtualHost
-}
-
-// routePlace is one occurrence of a route.
-type routePlace struct {
-	config string
-	host   *ir.VirtualHost
-	route  *ir.Route
-}
-
-func (p routePlace) key() string {
-	return p.config + ": " + strings.Join(p.host.Domains, ",") + " " + matchKey(p.route)
-}
-
-// withoutValues hides the values that the route's match tests.
-func (p routePlace) withoutValues() routePlace {
-	p.route = &ir.Route{Match: matchtext.HideValues(p.route.Match)}
-	return p
-}
-
-// routesByMatch returns the routes keyed by route configuration, domains and match. If a match occurs more than once in a
-// virtual host, the later keys are numbered.
-func routesByMatch(p *ir.Program) routeTable {
-	all := routeTable{p, map[string]string{}, map[string]routePlace{}, map[string]map[string]*ir.VirtualHost{}}
-	for _, rc := range p.RouteConfigs {
-		all.hosts[rc.Name] = byDomain(rc, nil)
-		for _, v := range rc.VirtualHosts {
-			for _, r := range v.Routes {
-				place := routePlace{rc.Name, v, r}
-				base := place.key()
-				name := base
-				for n := 2; all.contents[name] != ""; n++ {
-					name = numbered(base, n)
-				}
-				all.contents[name], all.places[name] = contentOf(r), place
-			}
-		}
-	}
-	return all
-}
-
-func numbered(key string, n int) string { return fmt.Sprintf("%s (%d)", key, n) }
-
-func contentOf(r *ir.Route) string {
-	c := *r
-	c.Name = ""
-	return plan.ComparableJSON(&c)
-}
-
-// summarize describes a route's action, with its share of the traffic if it has one.
-func summarize(r *ir.Route) string {
-	text := trace.Action(r)
-	if f := r.Match.Fraction; f != nil {
-		text = fmt.Sprintf("%g %% ", float64(f.Numerator)*100/float64(f.Denominator)) + text
-	}
-	return text
-}
-
-// action is summarize with the names of backends in place of those of clusters. It returns "" for a key that the table lacks.
-func (t routeTable) action(key string) string {
-	place, exists := t.places[key]
-	if !exists {
-		return ""
-	}
-	route := *place.route
-	if route.Forward != nil {
-		route.Forward = &ir.Forward{Clusters: slices.Clone(route.Forward.Clusters)}
-		for i, backend := range route.Forward.Clusters {
-			if cluster := ir.Find(t.program.Clusters, backend.Cluster); cluster != nil {
-				route.Forward.Clusters[i].Cluster = routetable.BackendName(cluster)
-			}
-		}
-	}
-	if route.Redirect != nil { // The query of its path can have a token.
-		route.Redirect = new(*route.Redirect)
-		route.Redirect.Path, _, _ = strings.Cut(route.Redirect.Path, "?")
-	}
-	return summarize(&route)
-}
-
-// describe sets Before and After for a route, and replaces its key with a name that has no credentials.
-func (r *Report) describe(c *Change) {
-	key := c.Name
-	c.Before = r.old.action(key)
-	c.After = r.now.action(key)
-	place := r.now.places[key]
-	if c.Change == Removed {
-		place = r.old.places[key]
-	}
-	number := strings.TrimPrefix(key, place.key())
-	c.Name = place.withoutValues().key() + number
-	if c.Change != Changed {
-		return
-	}
-	for _, setting := range r.settingsOf[place.route] {
-		if setting.Before != "" {
-			c.Before += ", " + setting.Field + " " + setting.Before
-		}
-		if setting.After != "" {
-			c.After += ", " + setting.Field + " " + setting.After
-		}
-	}
 }
 
 func resourceVersions(set ir.ResourceSet) map[string]string {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -139,6 +140,53 @@ func TestDeletedDuplicateDoesNotListTheOtherRoute(t *testing.T) {
 	var b bytes.Buffer
 	if err := Results(before, edited(func(*ir.Route) {})).Write(&b); err != nil || strings.Contains(b.String(), "Mapping/m on") {
 		t.Errorf("%v: the text lists the remaining route:\n%s", err, &b)
+	}
+}
+
+func TestRoutesWithOneMatchArePairedByObject(t *testing.T) {
+	withRoutes := func(names string) *translators.Result {
+		return program(func(p *ir.Program) {
+			host := p.RouteConfigs[0].VirtualHosts[0]
+			host.Routes = nil
+			for name := range strings.FieldsSeq(names) {
+				host.Routes = append(host.Routes, prefix("/", name, ir.Origin{Kind: "Mapping", Name: name}))
+			}
+		})
+	}
+	const first, second = "a: a prefix /", "a: a prefix / (2)"
+	for name, c := range map[string]struct {
+		old, now string
+		want     []Change
+		// counts are the webhook's added, changed and removed routes.
+		counts [3]int
+	}{
+		"added before":   {"x", "y x", []Change{{Added, first, "", "forward to y"}}, [3]int{1, 0, 0}},
+		"removed before": {"y x", "x", []Change{{Removed, second, "forward to y", ""}}, [3]int{0, 0, 1}},
+		"renamed":        {"x", "y", []Change{{Changed, first, "forward to x", "forward to y"}}, [3]int{0, 1, 0}},
+		"same object":    {"x", "x x", []Change{{Added, second, "", "forward to x"}}, [3]int{0, 1, 0}},
+		"swapped": {"x y", "y x",
+			[]Change{{Changed, first, "forward to x", "forward to y"}, {Changed, second, "forward to y", "forward to x"}}, [3]int{0, 2, 0}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			old, now := withRoutes(c.old), withRoutes(c.now)
+			testenv.Equal(t, "routes", Results(old, now).Routes, c.want)
+			e := Of(old.Program, now.Program, mine)
+			testenv.Equal(t, "counts", [3]int{e.Added, e.Changed, e.Removed}, c.counts)
+		})
+	}
+}
+
+func TestRemovedRouteIsListedOnItsOldGateway(t *testing.T) {
+	on := func(gateway string, routes ...*ir.Route) *translators.Result {
+		return program(func(p *ir.Program) {
+			host := p.RouteConfigs[0].VirtualHosts[0]
+			host.Origins = []ir.Origin{{Kind: "Gateway", Name: gateway}}
+			host.Routes = routes
+		})
+	}
+	var b bytes.Buffer
+	if err := Results(on("old", prefix("/", "a", mine)), on("new")).Write(&b); err != nil || !strings.Contains(b.String(), "Mapping/mine on Gateway/old") {
+		t.Errorf("%v: the text is\n%s", err, &b)
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
-	"github.com/chancery-gateway/chancery/runtime/trace"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -240,38 +239,40 @@ const maxPrecedenceChecks = 50
 
 // compareVirtualHosts compares the old and new virtual host of one domain. One of them may be nil.
 func (e *effectCollector) compareVirtualHosts(domain string, a, b *ir.VirtualHost) {
-	old, now := routesOf(a), routesOf(b)
-	removed, added := changesByMatch(old, now)
-	if a != nil && b != nil && !slices.Equal(a.Domains, b.Domains) { // a wildcard's virtual host has routes for other hosts too
-		maps.DeleteFunc(removed, func(_ string, routes []*ir.Route) bool { return forOtherHost(routes[0], b, domain) })
-		maps.DeleteFunc(added, func(_ string, routes []*ir.Route) bool { return forOtherHost(routes[0], a, domain) })
-	}
-	e.noteEdited(removed, added)
-	e.noteEdited(added, removed)
-	for _, key := range slices.Sorted(maps.Keys(removed)) {
-		before, after := removed[key], added[key]
-		if len(after) == 0 {
-			e.out.Removed++
-			if others := e.otherObjects(before[0].Origins); len(others) > 0 && !before[0].Own {
-				e.record(ends, matchText(before[0])+" on "+domain, others...)
-			}
-			continue
-		}
-		for i := range min(len(before), len(after)) {
-			e.compareRoute(matchText(before[i])+" on "+domain, before[i], after[i])
+	pairs := plan.PairRoutes(replacedRoutes(a, b, domain))
+	// A further route of an object for the same match, such as the share of a missing backend, only changes that match.
+	isKept := map[objectMatch]bool{}
+	for _, p := range pairs {
+		if p.Old != nil && p.Now != nil && ownerOf(p.Old) == ownerOf(p.Now) {
+			isKept[objectMatch{ownerOf(p.Now), p.Match}] = true
 		}
 	}
 	isAdded := map[*ir.Route]bool{}
-	for key, routes := range added {
-		if e.addsObject(removed[key], routes) {
-			e.out.Added++
+	slices.SortStableFunc(pairs, func(x, y plan.RoutePair) int { return cmp.Compare(x.Match, y.Match) })
+	for _, p := range pairs {
+		isAdded[p.Now] = true
+		isPaired := p.Old != nil && p.Now != nil
+		if isPaired && e.routes.Equal(p.Old, p.Now) {
+			continue
 		}
-		for _, r := range routes {
-			isAdded[r] = true
+		e.noteEdited(p.Old)
+		e.noteEdited(p.Now)
+		switch {
+		case isPaired:
+			e.compareRoute(matchText(p.Old)+" on "+domain, p.Old, p.Now)
+		case isKept[objectMatch{ownerOf(cmp.Or(p.Now, p.Old)), p.Match}]:
+			e.out.Changed++
+		case p.Old == nil:
+			e.out.Added++
+		default:
+			e.out.Removed++
+			if others := e.otherObjects(p.Old.Origins); len(others) > 0 && !p.Old.Own {
+				e.record(ends, matchText(p.Old)+" on "+domain, others...)
+			}
 		}
 	}
 	compared, rivals := 0, map[string]*ir.VirtualHost{}
-	for _, r := range now {
+	for _, r := range routesOf(b) {
 		if compared == maxPrecedenceChecks {
 			break
 		}
@@ -286,15 +287,36 @@ func (e *effectCollector) compareVirtualHosts(domain string, a, b *ir.VirtualHos
 	}
 }
 
-// noteEdited records the routes of one side that the other side lacks. Both are results of changesByMatch.
-func (e *effectCollector) noteEdited(side, other map[string][]*ir.Route) {
-	for key, routes := range side {
-		for _, r := range routes {
-			id, isWritten := access.IDOf(r)
-			if isWritten && !slices.ContainsFunc(other[key], func(o *ir.Route) bool { return e.routes.Equal(r, o) }) {
-				e.edited[id] = true
-			}
+type objectMatch struct {
+	object snapshot.Ref
+	match  string
+}
+
+func ownerOf(r *ir.Route) snapshot.Ref { return cmp.Or(r.Origins...) }
+
+// replacedRoutes returns the routes of two virtual hosts for a domain, without those that the compiler has reused.
+func replacedRoutes(a, b *ir.VirtualHost, domain string) (old, now []*ir.Route) {
+	// A wildcard's virtual host has routes for other hosts too.
+	hasOtherDomains := a != nil && b != nil && !slices.Equal(a.Domains, b.Domains)
+	for change := range ir.DiffRoutes(routesOf(a), routesOf(b)) {
+		side, other := &old, b
+		if change.Added {
+			side, other = &now, a
 		}
+		if !hasOtherDomains || !forOtherHost(change.Route, other, domain) {
+			*side = append(*side, change.Route)
+		}
+	}
+	return old, now
+}
+
+// noteEdited accepts nil.
+func (e *effectCollector) noteEdited(r *ir.Route) {
+	if r == nil {
+		return
+	}
+	if id, isWritten := access.IDOf(r); isWritten {
+		e.edited[id] = true
 	}
 }
 
@@ -319,19 +341,6 @@ func (e *effectCollector) countWritten() {
 	e.out.WrittenAdded = len(e.edited) - len(exists[0])
 	e.out.WrittenRemoved = len(e.edited) - len(exists[1])
 	e.out.WrittenChanged = len(e.edited) - e.out.WrittenAdded - e.out.WrittenRemoved
-}
-
-// addsObject reports whether a further object gets a route for a match, next to unchanged ones. Those are in both lists or in
-// neither, depending on whether the compiler had cached them.
-func (e *effectCollector) addsObject(removed, added []*ir.Route) bool {
-	others := slices.Clone(added)
-	for _, old := range removed {
-		if len(added) <= len(removed) || !slices.ContainsFunc(added, func(r *ir.Route) bool { return e.routes.Equal(r, old) }) {
-			return false
-		}
-		others = slices.DeleteFunc(others, func(r *ir.Route) bool { return slices.Equal(r.Origins, old.Origins) })
-	}
-	return len(others) > 0
 }
 
 // exactHost returns the only host name that a route matches, or "".
@@ -373,9 +382,6 @@ func forOtherHost(r *ir.Route, v *ir.VirtualHost, domain string) bool {
 
 // compareRoute records how the change of one match's route affects the other objects that defined it.
 func (e *effectCollector) compareRoute(subject string, before, after *ir.Route) {
-	if e.routes.Equal(before, after) {
-		return
-	}
 	e.out.Changed++
 	others := e.otherObjects(before.Origins)
 	if len(others) == 0 || before.Own {
@@ -410,7 +416,7 @@ func (e *effectCollector) checkPrecedence(domain string, v *ir.VirtualHost, i in
 		if slices.Contains(before.Origins, e.about) {
 			continue
 		}
-		whole, part := search.Covers(before, r), before.Match.Fraction != nil && matchKey(before) == matchKey(r)
+		whole, part := search.Covers(before, r), before.Match.Fraction != nil && plan.MatchKey(before) == plan.MatchKey(r)
 		competes := whole || part
 		if !competes {
 			continue
@@ -429,7 +435,7 @@ func (e *effectCollector) checkPrecedence(domain string, v *ir.VirtualHost, i in
 		if after.Own || slices.Contains(after.Origins, e.about) {
 			continue
 		}
-		whole, part := search.Covers(r, after), r.Match.Fraction != nil && matchKey(after) == matchKey(r)
+		whole, part := search.Covers(r, after), r.Match.Fraction != nil && plan.MatchKey(after) == plan.MatchKey(r)
 		competes := whole || part
 		if !competes {
 			continue
@@ -452,30 +458,9 @@ func routesOf(v *ir.VirtualHost) []*ir.Route {
 	return v.Routes
 }
 
-// matchKey describes a route's match, without its share of the traffic.
-func matchKey(r *ir.Route) string {
-	m := r.Match
-	m.Fraction = nil
-	return trace.Match(&m)
-}
-
-// matchText is matchKey for a sentence.
+// matchText is plan.MatchKey for a sentence.
 func matchText(r *ir.Route) string {
 	m := r.Match
 	m.Fraction = nil
 	return matchtext.ForReading(m)
-}
-
-// changesByMatch returns the removed and the added routes by matchKey.
-func changesByMatch(old, now []*ir.Route) (removed, added map[string][]*ir.Route) {
-	removed, added = map[string][]*ir.Route{}, map[string][]*ir.Route{}
-	for change := range ir.DiffRoutes(old, now) {
-		key := matchKey(change.Route)
-		if change.Added {
-			added[key] = append(added[key], change.Route)
-		} else {
-			removed[key] = append(removed[key], change.Route)
-		}
-	}
-	return removed, added
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/report"
-	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -66,34 +65,15 @@ func writeSettings(b *strings.Builder, changes []plan.Change) {
 
 func (l *orderedSet) abbreviate(most int) string { return reportformat.Abbreviate(l.all, ", ", most) }
 
-// routeChange is a change with its new route, or with the old one if it is removed.
-type routeChange struct {
-	Change
-	routePlace
-	content string
-}
-
 // writeRoutes writes one entry for each source object, whatever the number of its listeners, hosts and matches.
 func (r *Report) writeRoutes(b *strings.Builder) {
 	var entries strings.Builder
 	byObject := map[string][]routeChange{}
-	for i, c := range r.Routes {
-		side, other := r.now, r.old
-		if c.Change == Removed {
-			side, other = other, side
-		}
-		key := c.Name
-		if i < len(r.keys) { // A caller can build its own Report.
-			key = r.keys[i]
-		}
-		change := routeChange{c, side.places[key], side.contents[key]}
-		isAmongSettings := c.Before == c.After || r.settingsOf[change.route] != nil
+	for _, change := range r.routes {
 		switch {
-		case c.Change == Changed && isAmongSettings:
-		case change.route != nil && change.comesWithHost(other):
-		case change.route == nil || !slices.ContainsFunc(change.route.Origins, definesRoutes):
-			writeUnownedRoute(&entries, c)
-		case c.Change != Changed && change.staysIn(other):
+		case change.isImplied:
+		case !slices.ContainsFunc(change.route.Origins, definesRoutes):
+			writeUnownedRoute(&entries, change.Change)
 		default:
 			var objects orderedSet
 			for _, origin := range change.route.Origins {
@@ -109,32 +89,6 @@ func (r *Report) writeRoutes(b *strings.Builder) {
 	if entries.Len() > 0 {
 		b.WriteString("routes\n" + entries.String())
 	}
-}
-
-// comesWithHost reports whether the route only accompanies a virtual host that the other side lacks: it is a probe or
-// another response of Chancery's own, or a wildcard host has the same route there.
-func (c routeChange) comesWithHost(other routeTable) bool {
-	domain := cmp.Or(c.host.Domains...)
-	if other.hosts[c.config][domain] != nil {
-		return false
-	}
-	if (c.route.Own && len(c.route.Origins) == 0) || cmp.Or(c.route.Origins...).Kind == "Module" {
-		return true
-	}
-	wildcard := hostname.Lookup(other.hosts[c.config], domain)
-	return wildcard != nil && other.contents[routePlace{c.config, wildcard, c.route}.key()] == c.content
-}
-
-// staysIn reports whether the route only gets another position among those with its match, as when a duplicate before it is deleted.
-func (c routeChange) staysIn(other routeTable) bool {
-	key := c.key()
-	for n := 2; other.contents[key] != ""; n++ {
-		if other.contents[key] == c.content && slices.Equal(other.places[key].route.Origins, c.route.Origins) {
-			return true
-		}
-		key = numbered(c.key(), n)
-	}
-	return false
 }
 
 // definesRoutes reports whether users think of an origin as a route. It can be of any kind that a Wasm module reads.
@@ -222,7 +176,7 @@ func describeMatches(changes []routeChange, kind string) (lines []string) {
 			byAction[action] = &requests{}
 		}
 		byAction[action].hosts.add(strings.Join(c.host.Domains, ", "))
-		byAction[action].matches.add(matchText(c.withoutValues().route))
+		byAction[action].matches.add(matchText(withoutValues(c.route)))
 	}
 	for action, r := range byAction {
 		lines = append(lines, fmt.Sprintf("%s (%s): %s", r.hosts.abbreviate(maxNames), r.matches.abbreviate(maxNames), action))

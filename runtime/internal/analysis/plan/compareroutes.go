@@ -131,6 +131,12 @@ func pair(old, now []*placement, keyOf func(*placement) pairKey) (oldRest, nowRe
 	return slices.DeleteFunc(slices.Clone(old), isPaired), slices.DeleteFunc(slices.Clone(now), isPaired)
 }
 
+func byPlace(p *placement) pairKey { return pairKey{table: p.table, host: p.host, match: p.match} }
+
+func byObjectAndPlace(p *placement) pairKey {
+	return pairKey{object: p.object, table: p.table, host: p.host, match: p.match}
+}
+
 // movedObject has all placements of an object whose hosts, listeners or matches differ.
 type movedObject struct {
 	old, now []*placement
@@ -140,9 +146,7 @@ type movedObject struct {
 
 // pairRoutes sets the partners of the placements, and returns the objects that have one in a new or former place.
 func pairRoutes(old, now []*placement) map[snapshot.Ref]*movedObject {
-	oldRest, nowRest := pair(old, now, func(p *placement) pairKey {
-		return pairKey{object: p.object, table: p.table, host: p.host, match: p.match}
-	})
+	oldRest, nowRest := pair(old, now, byObjectAndPlace)
 	moved := map[snapshot.Ref]*movedObject{}
 	for _, p := range slices.Concat(oldRest, nowRest) {
 		moved[p.object] = &movedObject{}
@@ -164,7 +168,7 @@ func pairRoutes(old, now []*placement) map[snapshot.Ref]*movedObject {
 	// The route moves to another host or Gateway.
 	oldRest, nowRest = pair(oldRest, nowRest, byMatch)
 	// Another object takes over its requests, as after a new name.
-	oldRest, nowRest = pair(oldRest, nowRest, func(p *placement) pairKey { return pairKey{table: p.table, host: p.host, match: p.match} })
+	oldRest, nowRest = pair(oldRest, nowRest, byPlace)
 	// Its match is edited. A match that only loses or gains a host is not.
 	oldRest = slices.DeleteFunc(oldRest, func(p *placement) bool { return p.route == nil || nowMatches[byMatch(p)] })
 	nowRest = slices.DeleteFunc(nowRest, func(p *placement) bool { return p.route == nil || oldMatches[byMatch(p)] })
