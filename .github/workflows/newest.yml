@@ -34,7 +34,6 @@ jobs:
           "$envoy" --version
           echo "CHANCERY_ENVOY=$envoy" >> "$GITHUB_ENV"
       - run: make build modules
-      - run: bin/chancery routes --discover testdata/quickstart
       - name: Serve a request with make run
         run: |
           make envoy
@@ -45,7 +44,7 @@ jobs:
           wait "$demo" || true
       - name: Follow the README's examples to their end
         if: ${{ !cancelled() }}
-        # That test needs none of the servers.
+        # That test also covers `routes --discover`, and needs none of the servers.
         run: make --old-file=servers test-integration PACKAGES=./runtime/command TESTFLAGS='-run ^TestReadme'
       - run: make test
         if: ${{ !cancelled() }}

@@ -29,7 +29,7 @@ func TestReadme(t *testing.T) {
 	if err := os.CopyFS(filepath.Join(d.tourDir, "quickstart"), os.DirFS(d.dir)); err != nil {
 		t.Fatal(err)
 	}
-	shell := tutorialShell(t, nil)
+	shell := tutorialShell(t, nil, map[string]string{}) // The weekly workflow builds none of the programs of `make servers`.
 	shell.Dir, shell.Replacer = d.tourDir, strings.NewReplacer("8080", strconv.Itoa(d.clear), "8443", strconv.Itoa(d.tls), "8877", strconv.Itoa(d.health))
 	shell.Env = append(shell.Env, "CHANCERY_HEALTH_PORT="+strconv.Itoa(d.health), "CHANCERY_STATE_DIR="+filepath.Join(d.tourDir, ".state"))
 	if _, out, errs := call(t, "", "check", "--envoy", "none", d.tourDir); strings.Contains(out+errs, "chancery.yaml") {

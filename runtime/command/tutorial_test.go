@@ -46,7 +46,7 @@ func TestTutorials(t *testing.T) {
 		}
 		t.Run(guide.Name, func(t *testing.T) {
 			t.Parallel()
-			shell := tutorialShell(t, guides)
+			shell := tutorialShell(t, guides, map[string]string{"helm": kubetest.Program(t, "helm", "helm-3.22.1")})
 			expectReachedRoutesArePublic(t, shell)
 			switch guide.Name {
 			case "envoy-gateway-migration":
@@ -69,14 +69,15 @@ func TestTutorials(t *testing.T) {
 	}
 }
 
-// tutorialShell returns a shell with chancery on the PATH, which replaces the guides' ports with free ones.
-func tutorialShell(t *testing.T, guides []*guidetest.Guide) *guidetest.Shell {
+// tutorialShell returns a shell with chancery and the programs on the PATH, which replaces the guides' ports with free ones.
+func tutorialShell(t *testing.T, guides []*guidetest.Guide, programs map[string]string) *guidetest.Shell {
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
 	port := func() string { return strconv.Itoa(porttest.Free(t, 1)[0]) }
-	shell := guidetest.NewShell(t, guides, map[string]string{"chancery": self, "helm": kubetest.Program(t, "helm", "helm-3.22.1")})
+	programs["chancery"] = self
+	shell := guidetest.NewShell(t, guides, programs)
 	health := port()
 	admin := port()
 	shell.Env = append(shell.Env, "CHANCERY_ENVOY_CONCURRENCY=1", "CHANCERY_SHUTDOWN_GRACE=1s",
