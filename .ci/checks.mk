@@ -1,18 +1,18 @@
 # The static checks and the release. The Makefile includes this file after its variables.
 STATICCHECK_VERSION := v0.8.2
 GOVULNCHECK_VERSION := v1.8.0
+DEADCODE_VERSION := v0.53.0
 GOLANGCI_LINT_VERSION := 2.12.2
 ACTIONLINT_VERSION := 1.7.12
 # The linters above cannot read the compiled packages of a newer Go.
 LINT_GO := go1.26
-# The released commits, whose exported Go API must keep working.
-RELEASES := c4752e7 bda368b e7dacba3 f5a302e3 0e00aea1 bf11dd74 3dbe85b0 0fa94501 68154118 24ab4c92 3032c010 601d114b d53cd28d adad952c 68aac356
-# golangci-lint reports only the lines that changed since this commit.
-LINT_BASE := 68aac356
+# The commit of the last release. The Go API must stay compatible with it, and golangci-lint reports only the lines that changed since.
+LAST_RELEASE := 68aac356
 VULN_DB ?= https://vuln.go.dev
 
 STATICCHECK := $(CACHE)/bin/staticcheck-$(STATICCHECK_VERSION)
 GOVULNCHECK := $(CACHE)/bin/govulncheck-$(GOVULNCHECK_VERSION)
+DEADCODE := $(CACHE)/bin/deadcode-$(DEADCODE_VERSION)
 GOLANGCI_LINT := $(CACHE)/bin/golangci-lint-$(GOLANGCI_LINT_VERSION)
 ACTIONLINT := $(CACHE)/bin/actionlint-$(ACTIONLINT_VERSION)
 
@@ -20,30 +20,30 @@ ACTIONLINT := $(CACHE)/bin/actionlint-$(ACTIONLINT_VERSION)
 TOOLS := $(addprefix ./,$(dir $(wildcard .ci/*/main.go)))
 LINT_PACKAGES := $(PACKAGES) $(if $(filter ./...,$(PACKAGES)),$(TOOLS))
 
-.PHONY: lint lint-go apidiff api-list module-test govulncheck publish
+.PHONY: lint lint-go deadcode apidiff module-test govulncheck publish
 
 # The compiler and the linters spend much of their time on garbage collection by default.
-lint apidiff api-list: export GOGC ?= 300
+lint deadcode apidiff: export GOGC ?= 300
 
 lint: lint-go $(STATICCHECK) $(GOLANGCI_LINT) $(ACTIONLINT) ## gofmt, actionlint, go vet, staticcheck, golangci-lint on new code, and the rules of runtime/layout_test.go
-	@git cat-file -e $(LINT_BASE) || { echo "commit $(LINT_BASE) is not in this clone; run git fetch --unshallow" >&2; exit 1; }
+	@git cat-file -e $(LAST_RELEASE) || { echo "commit $(LAST_RELEASE) is not in this clone; run git fetch --unshallow" >&2; exit 1; }
 	@unformatted=$$(gofmt -l main.go runtime snapshot translators xds policies wasm .ci); \
 	  if [ -n "$$unformatted" ]; then echo "not formatted by gofmt: $$unformatted"; exit 1; fi
 	$(ACTIONLINT) .github/workflows/*.yml
 	$(GO) vet $(LINT_PACKAGES)
 	$(STATICCHECK) $(LINT_PACKAGES)
-	$(GOLANGCI_LINT) run --config .github/golangci.yml --new-from-rev $(LINT_BASE) $(LINT_PACKAGES)
+	$(GOLANGCI_LINT) run --config .github/golangci.yml --new-from-rev $(LAST_RELEASE) $(LINT_PACKAGES)
 	$(GO) test -count=1 -run 'TestLayout' ./runtime
 
 lint-go:
 	@version=$$($(GO) env GOVERSION); [[ $$version == $(LINT_GO)* ]] || \
 	  { echo "make lint needs $(LINT_GO), but this is $$version; run GOTOOLCHAIN=$(LINT_GO).12 make lint" >&2; exit 1; }
 
-apidiff: ## compare the exported Go API with each release, and its names with .ci/api.txt
-	@$(GO) run ./.ci/api $(RELEASES)
+deadcode: $(DEADCODE) ## report the functions that no program can reach
+	@.ci/deadcode $(DEADCODE)
 
-api-list: ## update .ci/api.txt after a deliberate change of the exported Go API
-	$(GO) run ./.ci/api -write
+apidiff: ## compare the Go API with that of the last release
+	@$(GO) run ./.ci/api $(LAST_RELEASE)
 
 module-test: ## build the program, an outside Wasm module and an embedding program from the archive that `go install` would download
 	$(GO) run ./.ci/module
@@ -63,6 +63,9 @@ $(STATICCHECK):
 
 $(GOVULNCHECK):
 	@GO="$(GO)" .ci/install-tool $@ golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK_VERSION)
+
+$(DEADCODE):
+	@GO="$(GO)" .ci/install-tool $@ golang.org/x/tools/cmd/deadcode@$(DEADCODE_VERSION)
 
 $(GOLANGCI_LINT):
 	@GO="$(GO)" .ci/install-tool $@ github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$(GOLANGCI_LINT_VERSION) golangci-lint==$(GOLANGCI_LINT_VERSION)

@@ -74,11 +74,11 @@ func TestReleasedNamesRemain(t *testing.T) {
 	}
 }
 
-// previousRelease returns the last commit that `make apidiff` compares with.
+// previousRelease returns the commit that `make apidiff` compares with.
 func previousRelease(t *testing.T) string {
-	match := regexp.MustCompile(`(?m)^RELEASES := .*\b(\w+)$`).FindStringSubmatch(readRepositoryFile(t, ".ci/checks.mk"))
+	match := regexp.MustCompile(`(?m)^LAST_RELEASE := (\w+)$`).FindStringSubmatch(readRepositoryFile(t, ".ci/checks.mk"))
 	if match == nil {
-		t.Fatal(".ci/checks.mk has no RELEASES")
+		t.Fatal(".ci/checks.mk has no LAST_RELEASE")
 	}
 	return match[1]
 }

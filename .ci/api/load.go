@@ -12,23 +12,30 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"strings"
 
 	"golang.org/x/exp/apidiff"
 )
 
+// documentedDirectory matches the packages that docs/reference/stability.md lists.
+var documentedDirectory = regexp.MustCompile(`^(runtime/(compiler|command|report)|wasm/(sdk|abi)|snapshot/api/v\d\w*)$`)
+
 // listedPackage is a part of the output of `go list -json`.
 type listedPackage struct {
-	ImportPath, Dir string
-	GoFiles         []string
-	ImportMap       map[string]string
-	DepOnly         bool
-	Module          struct{ Path string }
+	ImportPath, Dir, Name string
+	GoFiles               []string
+	ImportMap             map[string]string
+	Module                struct {
+		Main bool
+		Path string
+	}
 }
 
 // loader type-checks declarations from source. That takes seconds, while compiling a release with its dependencies takes minutes.
 type loader struct {
 	positions *token.FileSet
-	// files holds the parsed files by path. Releases share most of their dependencies.
+	// files holds the parsed files by path. Both versions share most of their dependencies.
 	files map[string]*ast.File
 }
 
@@ -36,9 +43,23 @@ func newLoader() *loader {
 	return &loader{positions: token.NewFileSet(), files: map[string]*ast.File{}}
 }
 
-// load returns the packages of the Go module in dir that are not internal.
+// isDocumented reports whether outside programs may import the package.
+func (p listedPackage) isDocumented() bool {
+	return p.Module.Main && documentedDirectory.MatchString(strings.TrimPrefix(p.ImportPath, p.Module.Path+"/"))
+}
+
+// comparedPath is the path under which apidiff matches the package with that of the other version. For an undocumented package of
+// the Go module it has no directory, so that a move is not a change.
+func (p listedPackage) comparedPath() string {
+	if p.Module.Main && !p.isDocumented() {
+		return p.Module.Path + "/" + p.Name
+	}
+	return p.ImportPath
+}
+
+// load returns the API of the Go module in dir.
 func (l *loader) load(dir string) (*apidiff.Module, error) {
-	list := exec.Command("go", "list", "-C", dir, "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap,DepOnly,Module", "./...")
+	list := exec.Command("go", "list", "-C", dir, "-deps", "-json=ImportPath,Dir,Name,GoFiles,ImportMap,Module", "./...")
 	list.Env = append(os.Environ(), "CGO_ENABLED=0")
 	list.Stderr = os.Stderr
 	output, err := list.Output()
@@ -47,6 +68,7 @@ func (l *loader) load(dir string) (*apidiff.Module, error) {
 	}
 	module := &apidiff.Module{}
 	checked := map[string]*types.Package{}
+	undocumented := map[*types.Package]bool{}
 	// go list prints each package after its imports.
 	for decoder := json.NewDecoder(bytes.NewReader(output)); decoder.More(); {
 		var listed listedPackage
@@ -58,12 +80,17 @@ func (l *loader) load(dir string) (*apidiff.Module, error) {
 			return nil, err
 		}
 		checked[listed.ImportPath] = p
-		if !listed.DepOnly && len(listed.GoFiles) > 0 && !isInternal(listed.ImportPath) {
+		switch {
+		case listed.isDocumented():
 			module.Path = listed.Module.Path
 			module.Packages = append(module.Packages, p)
+		case listed.Module.Main:
+			undocumented[p] = true
 		}
 	}
-	return module, nil
+	exposed, err := exposedParts(module.Packages, undocumented)
+	module.Packages = append(module.Packages, exposed...)
+	return module, err
 }
 
 func (l *loader) check(listed listedPackage, checked map[string]*types.Package) (*types.Package, error) {
@@ -79,7 +106,7 @@ func (l *loader) check(listed listedPackage, checked map[string]*types.Package) 
 		files = append(files, file)
 	}
 	config := types.Config{IgnoreFuncBodies: true, Importer: importer{checked: checked, vendored: listed.ImportMap}}
-	return config.Check(listed.ImportPath, l.positions, files, nil)
+	return config.Check(listed.comparedPath(), l.positions, files, nil)
 }
 
 func (l *loader) parse(path string) (*ast.File, error) {

@@ -1,12 +1,11 @@
-// Command api checks the exported Go API of the working tree. It ignores internal packages.
+// Command api fails if the Go API of the working tree is incompatible with that of a commit.
 //
-//	api COMMIT...   fails if the API is incompatible with a commit, or if its names differ from .ci/api.txt
-//	api -write      writes .ci/api.txt
+//	api COMMIT
+//
+// The API consists of the documented packages, and of the types of other packages that they expose.
 package main
 
 import (
-	"errors"
-	"flag"
 	"fmt"
 	"log"
 	"os"
@@ -17,33 +16,22 @@ import (
 	"golang.org/x/exp/apidiff"
 )
 
-const listFile = ".ci/api.txt"
-
 func main() {
 	log.SetFlags(0)
-	write := flag.Bool("write", false, "write "+listFile)
-	flag.Parse()
-	if err := run(*write, flag.Args()); err != nil {
+	if len(os.Args) != 2 {
+		log.Fatal("usage: api COMMIT")
+	}
+	if err := checkRelease(os.Args[1]); err != nil {
 		log.Fatal(err)
 	}
 }
 
-func run(write bool, releases []string) error {
+func checkRelease(commit string) error {
 	l := newLoader()
 	current, err := l.load(".")
 	if err != nil {
 		return err
 	}
-	if write {
-		return os.WriteFile(listFile, []byte(nameList(current)), 0o644)
-	}
-	for _, release := range releases {
-		err = errors.Join(err, checkRelease(l, release, current))
-	}
-	return errors.Join(err, checkNames(current))
-}
-
-func checkRelease(l *loader, commit string, current *apidiff.Module) error {
 	dir, err := os.MkdirTemp("", "chancery-"+commit)
 	if err != nil {
 		return err
@@ -73,15 +61,4 @@ func incompatibleChanges(released, current *apidiff.Module) []string {
 	}
 	slices.Sort(messages)
 	return messages
-}
-
-func checkNames(current *apidiff.Module) error {
-	diff := exec.Command("diff", "-U0", "-L", listFile, "-L", "working tree", listFile, "-")
-	diff.Stdin = strings.NewReader(nameList(current))
-	if output, err := diff.CombinedOutput(); err != nil {
-		return fmt.Errorf("the exported Go names differ from %s. A released name is permanent, so unexport each new name (+)\n"+
-			"or move it to an internal package. If the change is deliberate, run `make api-list` and commit the list.\n%s", listFile, output)
-	}
-	fmt.Printf("The exported Go names match %s.\n", listFile)
-	return nil
 }

@@ -9,13 +9,36 @@ import (
 	"golang.org/x/exp/apidiff"
 )
 
-func moduleOf(t *testing.T, public, internal string) *apidiff.Module {
+// The Go module of these tests has the documented package runtime/report, and the package model that it imports.
+const (
+	reportSource = `package report
+import "example.com/m/old/model"
+const Limit = model.Limit
+type Options struct { Width int; private *model.Cache }
+func List() map[string][]*model.Item { return nil }
+`
+	modelSource = `package model
+const Limit = 1
+type Item struct { Level Level }
+func (Item) Owner() Owner { return Owner{} }
+type Owner struct { Name string }
+type Level int
+const High Level = 2
+type Cache struct { Size int }
+func Helper() {}
+`
+)
+
+// editedAPI returns the API after the replacements of text, which also apply to the files' paths.
+func editedAPI(t *testing.T, replacements ...string) *apidiff.Module {
 	t.Helper()
+	edit := strings.NewReplacer(replacements...).Replace
 	dir := t.TempDir()
 	err := os.CopyFS(dir, fstest.MapFS{
-		"go.mod":          {Data: []byte("module example.com/m\ngo 1.26\n")},
-		"a/a.go":          {Data: []byte("package a\nimport \"example.com/m/internal/b\"\nconst Limit = b.Limit\n" + public)},
-		"internal/b/b.go": {Data: []byte("package b\n" + internal)},
+		"go.mod":                         {Data: []byte("module example.com/m\ngo 1.26\n")},
+		edit("runtime/report/report.go"): {Data: []byte(edit(reportSource))},
+		edit("old/model/model.go"):       {Data: []byte(edit(modelSource))},
+		"wasm/abi/abi.go":                {Data: []byte("package abi")},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -27,18 +50,27 @@ func moduleOf(t *testing.T, public, internal string) *apidiff.Module {
 	return module
 }
 
-func TestOnlyIncompatibleChangesAreReported(t *testing.T) {
-	const public, internal = "type T struct{ N int }", "const Limit, Other = 1, 2"
-	for name, c := range map[string]struct{ public, internal, want string }{
-		"new field":             {"type T struct{ N, M int }", internal, ""},
-		"removed internal name": {public, "const Limit = 1", ""},
-		"removed field":         {"type T struct{}", internal, "./a.T.N: removed"},
-		"unexported slice":      {"type T struct{ N int; s []int }", internal, "./a.T: old is comparable, new is not"},
-		"imported value":        {public, "const Limit = 3", "./a.Limit: value changed from 1 to 3"},
+func TestOnlyIncompatibleChangesOfTheAPIAreReported(t *testing.T) {
+	for name, c := range map[string]struct {
+		replacements []string
+		want         string
+	}{
+		"new field":                   {[]string{"Width int", "Width, Height int"}, ""},
+		"undocumented function":       {[]string{"func Helper() {}", ""}, ""},
+		"type of an unexported field": {[]string{"Size int", ""}, ""},
+		"moved type":                  {[]string{"old/", "new/"}, ""},
+		"removed field":               {[]string{"Width int;", ""}, "./runtime/report.Options.Width: removed"},
+		"unexported slice":            {[]string{"*model.Cache", "[]int"}, "./runtime/report.Options: old is comparable, new is not"},
+		"imported value":              {[]string{"Limit = 1", "Limit = 3"}, "./runtime/report.Limit: value changed from 1 to 3"},
+		"field of an exposed type":    {[]string{"Name string", ""}, "./model.Owner.Name: removed"},
+		"field of a moved type":       {[]string{"old/", "new/", "Name string", ""}, "./model.Owner.Name: removed"},
+		"constant of an exposed type": {[]string{"const High Level = 2", ""}, "./model.High: removed"},
+		"moved documented package": {[]string{"runtime/", "other/"},
+			"package example.com/m/model: removed\npackage example.com/m/runtime/report: removed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			changes := incompatibleChanges(moduleOf(t, public, internal), moduleOf(t, c.public, c.internal))
+			changes := incompatibleChanges(editedAPI(t), editedAPI(t, c.replacements...))
 			if got := strings.Join(changes, "\n"); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}

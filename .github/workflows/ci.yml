@@ -19,7 +19,7 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - {name: static, stages: lint apidiff module}
+          - {name: static, stages: lint deadcode apidiff module}
           - {name: quick, stages: test fuzz newest-go image}
           - {name: race, stages: race, servers: true}
           # These two divide the packages by one pattern, so each package is in exactly one.
@@ -31,7 +31,7 @@ jobs:
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
-          # lint and apidiff compare with released commits.
+          # lint and apidiff compare with the last release.
           fetch-depth: 0
           persist-credentials: false
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
