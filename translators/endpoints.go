@@ -333,10 +333,7 @@ func servicePort(s *snapshot.Service, r *ir.EndpointRequest) (snapshot.ServicePo
 		protocol = serviceport.UDP
 	}
 	for _, p := range s.Ports {
-		if cmp.Or(p.Protocol, serviceport.TCP) != protocol {
-			continue
-		}
-		if r.PortName != "" && p.Name == r.PortName || r.PortName == "" && p.Port == int32(r.Port) {
+		if cmp.Or(p.Protocol, serviceport.TCP) == protocol && p.Port == int32(r.Port) {
 			return p, true
 		}
 	}

@@ -182,7 +182,6 @@ func TestEndpointsOfARequest(t *testing.T) {
 		grants  *tenancy.Grants
 		want    string
 	}{
-		{"port name before number", ir.EndpointRequest{Service: "web", Port: 80, PortName: "b"}, nil, "10.0.0.1:2 192.0.2.1:2"},
 		{"UDP", ir.EndpointRequest{Service: "web", Port: 80, UDP: true}, nil, "10.0.0.1:3 192.0.2.1:3"},
 		{"one Pod", ir.EndpointRequest{Service: "web", Port: 80, Pod: "web-0"}, nil, "10.0.0.1:1"},
 		{"neither ready nor terminating", ir.EndpointRequest{Service: "web", Port: 80, Pod: "starting"}, nil, ""},

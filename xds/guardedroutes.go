@@ -64,22 +64,13 @@ type guardedListener struct {
 
 func newGuardedListener(given *ir.Resource) guardedListener {
 	l := guardedListener{suffixes: map[string][]string{}}
-	checksNames := false
 	l.resource = withRenamedRoutes(given, func(chain []byte, routes string) string {
-		checksNames = checksNames || len(certificateNames(chain)) > 0
 		suffix := guardsSuffix(chain)
 		if !slices.Contains(l.suffixes[routes], suffix) {
 			l.suffixes[routes] = append(l.suffixes[routes], suffix)
 		}
 		return routes + suffix
 	})
-	if l.resource != given {
-		// An Envoy that has this listener from an earlier release must get it again, because its route configurations have other names.
-		l.resource.Version += "0"
-	}
-	if checksNames { // The same holds for 0.13.0, whose hash lacks the certificate names.
-		l.resource.Version += "1"
-	}
 	l.split = sync.OnceValue(func() *splitListener { return newSplitListener(l.resource) })
 	return l
 }

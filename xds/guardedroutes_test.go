@@ -82,7 +82,7 @@ func TestRoutesAreNamedAfterTheGuardsOfTheirChain(t *testing.T) {
 }
 
 func TestRoutesAreNamedAfterCertificateNames(t *testing.T) {
-	published := func(names ...string) (routes, version string) {
+	published := func(names ...string) string {
 		rules := &tlsv3.CertificateValidationContext{}
 		for _, name := range names {
 			exact := &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Exact{Exact: name}}
@@ -97,17 +97,15 @@ func TestRoutesAreNamedAfterCertificateNames(t *testing.T) {
 		chain := chainWith(t)
 		chain.TransportSocket = &core.TransportSocket{ConfigType: &core.TransportSocket_TypedConfig{TypedConfig: context}}
 		given := siteWith(t, "1", chain)[ir.TypeListener][0]
-		listener := newGuardedListener(given).resource
-		return routeNamesOf(t, listener)[0], strings.TrimPrefix(listener.Version, given.Version)
+		return routeNamesOf(t, newGuardedListener(given).resource)[0]
 	}
-	// An Envoy that outlives an upgrade from 0.13.0 has this name and version.
+	// An Envoy that outlives an upgrade has this name.
 	released := fmt.Sprintf("routes%s%016x", ir.GuardsMark, xxhash.Sum64String("client certificate"))
-	if routes, version := published(); routes != released || version != "0" {
-		t.Errorf("without names, the routes are %s and the version ends with %s", routes, version)
+	if routes := published(); routes != released {
+		t.Errorf("without names, the routes are %s", routes)
 	}
-	one, version := published("anna")
-	if two, _ := published("anna", "ben"); one == released || one == two || version == "0" {
-		t.Errorf("with names, the routes are %s and %s, and the version ends with %s", one, two, version)
+	if one, two := published("anna"), published("anna", "ben"); one == released || one == two {
+		t.Errorf("with names, the routes are %s and %s", one, two)
 	}
 }
 

@@ -24,7 +24,7 @@ import (
 	"github.com/chancery-gateway/chancery/xds"
 )
 
-// A new Envoy gets the stored resources of the previous release, because the first compile is late.
+// A new Envoy gets the stored resources of 0.3.0, whose listeners lack filters that current routes need, because the first compile is late.
 func TestUpgradeWithLateCompile(t *testing.T) {
 	onBothEnvoys(t, func(t *testing.T, args ...string) {
 		u := newUpgrade(t, releaseOf(3), args)
@@ -37,15 +37,11 @@ func TestUpgradeWithLateCompile(t *testing.T) {
 	})
 }
 
+// An Envoy with the bootstrap and the resources of the previous release connects to a new process.
 func TestUpgradeAdoptsEnvoy(t *testing.T) {
 	testenv.Integration(t)
-	forReleasesSince(t, 3, testUpgradeAdoptsEnvoy)
-}
-
-// An Envoy with the bootstrap and the resources of a release connects to a new process.
-func testUpgradeAdoptsEnvoy(t *testing.T, release releasedVersion) {
-	onEnvoysOf(t, release, func(t *testing.T, args ...string) {
-		u := newUpgrade(t, release, args)
+	onBothEnvoys(t, func(t *testing.T, args ...string) {
+		u := newUpgrade(t, releaseOf(len(releasedVersions)), args)
 		u.startReleasedEnvoy()
 		u.serveStoredResources() // This process replaces the released binary.
 		load := u.startLoad()
@@ -62,17 +58,6 @@ func testUpgradeAdoptsEnvoy(t *testing.T, release releasedVersion) {
 			t.Error("Envoy was replaced")
 		}
 	})
-}
-
-// onEnvoysOf runs the test of the previous release on both Envoys. Each release adds a test, so outside `make soak` the earlier ones
-// run only on the oldest Envoy.
-func onEnvoysOf(t *testing.T, release releasedVersion, test func(t *testing.T, args ...string)) {
-	isPrevious := release.minor == len(releasedVersions)
-	if isPrevious || testenv.Effort(false, false, true) {
-		onBothEnvoys(t, test)
-		return
-	}
-	test(t, "--envoy", testenv.OldestEnvoy(t))
 }
 
 // compileBlocker is a file with a Tenant without a name, which delays a process's first compile.

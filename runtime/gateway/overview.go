@@ -57,8 +57,8 @@ type Overview struct {
 	Policies any `json:"policies,omitempty"`
 	// Modules are the WebAssembly modules, each with its stages.
 	Modules []modules.Report `json:"modules,omitempty"`
-	// RecentChanges are those that this replica has seen. Only their JSON form is stable.
-	RecentChanges *recent.List `json:"recent_changes,omitempty"`
+	// RecentChanges are those that this replica has seen.
+	RecentChanges recent.List `json:"recent_changes"`
 	// Incidents are the causes that fail or endanger requests now.
 	Incidents []page.Incident `json:"incidents"`
 	// Heap is nil unless a local Envoy has returned its statistics. Only its JSON form is stable.
@@ -107,7 +107,7 @@ func (g *Gateway) overviewWithoutRoutes(ctx context.Context) *Overview {
 	v.System.Hostname, _ = os.Hostname() // "" if unknown
 	v.System.BootTime = g.booted.UTC().Format(time.RFC3339)
 	v.Cluster = g.clusterStatus()
-	v.RecentChanges = new(g.history.List())
+	v.RecentChanges = g.history.List()
 	e := &v.EnvoyStatus
 	status, version, ok := g.envoyProcess()
 	e.Process, e.Version = status, version

@@ -29,7 +29,7 @@ func (g *Gateway) pageState(ctx context.Context) page.State {
 	if text, err := json.Marshal(v.Policies); err == nil && json.Unmarshal(text, &active) == nil { // the same data as in the JSON overview
 		s.Policies = active.Policies
 	}
-	s.RecentChanges = *v.RecentChanges
+	s.RecentChanges = v.RecentChanges
 	s.LostHosts = g.history.LostHosts()
 	s.DashboardURL = g.settings.DashboardURL
 	s.Coverage = g.options.Coverage.Report()

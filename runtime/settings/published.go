@@ -28,9 +28,8 @@ func (s *Settings) Published() map[string]string {
 	values := map[string]string{}
 	for _, d := range definitions {
 		o, known := s.origins[d.Name]
-		// The other process would detect the default of its own machine. A default of route-metrics tells it that this one is not
-		// older than 0.15.0, and so leaves out no setting.
-		publishesDefault := d.detect != nil || d.Name == "route-metrics"
+		// The other process would detect the default of its own machine.
+		publishesDefault := d.detect != nil
 		if known && slices.Contains(publishedNames, d.Name) && (s.IsSet(d.Name) || publishesDefault) {
 			values[d.Name] = o.Value
 		}

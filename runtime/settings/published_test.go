@@ -81,11 +81,11 @@ func TestNoPublishedSettingNamesAFileOrAURL(t *testing.T) {
 func TestPublishedHasTheSettingsThatChangeListenersAndRoutes(t *testing.T) {
 	want := map[string]string{
 		"traffic-attribution": "true", "bind-address": "::", "request-headers-timeout": "5s", "tls-handshake-timeout": "7s", "health-port": "9000",
+		"route-metrics": "true",
 	}
 	for name, value := range want {
 		t.Setenv((&Definition{Name: name}).Variable(), value)
 	}
-	want["route-metrics"] = "false"
 	s, err := Load(pflag.NewFlagSet("", pflag.ContinueOnError))
 	if err != nil {
 		t.Fatal(err)

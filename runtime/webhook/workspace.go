@@ -1,7 +1,6 @@
 package webhook
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -16,9 +15,9 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// A workspace is released after defaultIdle, unless compiling a base has taken longer than slowPreparation.
+// A workspace is released after idleTime without a review, unless compiling a base has taken longer than slowPreparation.
 const (
-	defaultIdle     = 10 * time.Minute
+	idleTime        = 10 * time.Minute
 	slowPreparation = time.Second
 )
 
@@ -126,11 +125,10 @@ func (w *workspace) prepareBase(ctx context.Context, live *snapshot.Snapshot) er
 			return w.validator, nil
 		})
 	}
-	idle := cmp.Or(max(w.trial.Idle, 0), defaultIdle)
 	if w.idleTimer == nil {
-		w.idleTimer = time.AfterFunc(idle, w.releaseCompiler)
+		w.idleTimer = time.AfterFunc(idleTime, w.releaseCompiler)
 	}
-	w.idleTimer.Reset(idle)
+	w.idleTimer.Reset(idleTime)
 	if w.baseSnapshot == live {
 		return nil
 	}

@@ -35,8 +35,6 @@ type Options struct {
 	// First is the most that the first snapshot waits for the first answers, default 5 s; Later the most that a later one
 	// waits for those of services that are new in it, default 500 ms.
 	First, Later time.Duration
-	// MinInterval, if set, is the least time between two snapshots that Consul causes. By default the consumer does the pacing.
-	MinInterval time.Duration
 	// Logger is told of agents that do not answer; default slog.Default.
 	Logger *slog.Logger
 }
@@ -141,7 +139,6 @@ func (s *Source) follow(ctx context.Context, deliver func(*snapshot.Snapshot)) {
 			}
 		}
 		s.delivering.Unlock()
-		sleep(ctx, s.options.MinInterval)
 	}
 }
 

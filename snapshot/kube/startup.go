@@ -11,7 +11,6 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
-	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/statefile"
 )
 
@@ -21,8 +20,6 @@ const (
 	unlimited time.Duration = -1
 	// confirmedWait applies if RBAC denies the kind or the API server does not have it.
 	confirmedWait = 3 * time.Second
-	// omittedWait replaces confirmedWait for the kinds that the roles of earlier releases omit.
-	omittedWait = time.Millisecond
 	// unconfirmedWait applies to a 403 if the access review fails too, as it does while an API server starts. It also applies to
 	// other errors for the kinds of Wasm modules, whose conversion webhooks may depend on the gateway.
 	unconfirmedWait = 30 * time.Second
@@ -160,12 +157,7 @@ func (q *query) waitAfter(ctx context.Context, err error) time.Duration {
 	case q.definesPolicy() || q.kind == pods:
 		return unlimited
 	case apierrors.IsForbidden(err):
-		wait := s.waitAfterDenial(ctx, "list", q.resource, s.namespaceOf(q.kind), "")
-		olderRolesOmit := api.IsForeignPolicy(q.kind.GroupKind()) || s.readsOnlyOwnClass(q.kind)
-		if wait == confirmedWait && olderRolesOmit {
-			return omittedWait
-		}
-		return wait
+		return s.waitAfterDenial(ctx, "list", q.resource, s.namespaceOf(q.kind), "")
 	case apierrors.IsNotFound(err) && s.lacks(ctx, q.resource):
 		return s.unlessListedBefore(q.resource, confirmedWait)
 	case q.kind.extra:

@@ -171,7 +171,7 @@ func TestConsulService(t *testing.T) {
 	if c.EndpointSet != "consul/zz/dc1/web-1" || c.TLS == nil || c.Host != "" || c.Port != 0 {
 		t.Errorf("%+v", c)
 	}
-	equal(t, "request", f.EndpointSets, `[{"Name":"consul/zz/dc1/web-1","Namespace":"zz","Service":"consul:dc1:web-1","Port":0,"PortName":"","Resolver":{"group":"getambassador.io","kind":"ConsulResolver","namespace":"zz","name":"dc1"}}]`)
+	equal(t, "request", f.EndpointSets, `[{"Name":"consul/zz/dc1/web-1","Namespace":"zz","Service":"consul:dc1:web-1","Port":0,"Resolver":{"group":"getambassador.io","kind":"ConsulResolver","namespace":"zz","name":"dc1"}}]`)
 	want(t, translateMapping(t, `prefix: /, service: "web-1:8080", resolver: dc1`, resolver), "warning CH-CLUSTER-001 spec.service")
 }
 

@@ -15,10 +15,10 @@ type NACK struct {
 	Message string       `json:"message"`
 }
 
-// ServesListeners reports whether the replica is ready and has listeners. Every ready replica of 0.7.0 counts.
+// ServesListeners reports whether the replica is ready and has listeners.
 func (s Status) ServesListeners() bool { return s.Ready && !s.NoListeners }
 
-// ConnectedPools returns the pools that have a proxy at one of the replicas. The main pool is "", and has all proxies of 0.7.0.
+// ConnectedPools returns the pools that have a proxy at one of the replicas. The main pool is "".
 func ConnectedPools(own Status, peers []Status) map[string]bool {
 	connected := map[string]bool{}
 	for _, s := range append([]Status{own}, peers...) {

@@ -14,7 +14,7 @@ func TestPoolsAndListenersOfAPeer(t *testing.T) {
 		pools  []string
 		serves bool
 	}{
-		"0.7.0":        {`{"ready": true, "configHash": "a", "proxies": 2, "errors": 0}`, []string{""}, true},
+		"main pool":    {`{"ready": true, "configHash": "a", "proxies": 2, "errors": 0}`, []string{""}, true},
 		"unready":      {`{"ready": false}`, nil, false},
 		"no listeners": {`{"ready": true, "noListeners": true}`, nil, false},
 		"only a pool":  {`{"ready": true, "proxies": 2, "pools": {"a": 2}}`, []string{"a"}, true},

@@ -53,13 +53,13 @@ func TestBackendGetsItsStandby(t *testing.T) {
 func TestCachedCopiesOfAClusterFollowItsEndpointRequest(t *testing.T) {
 	t.Parallel()
 	p, b := newPass(), webBackend(addressing{standby: &ir.Standby{Service: "sorry", Port: 80}})
-	for _, portName := range []string{"http", "web"} {
-		b.request.PortName = portName
-		if _, got := p.withStandby(b); got.PortName != portName {
-			t.Errorf("the request with a standby has the port %q, want %q", got.PortName, portName)
+	for _, port := range []uint32{80, 8080} {
+		b.request.Port = port
+		if _, got := p.withStandby(b); got.Port != port {
+			t.Errorf("the request with a standby has the port %d, want %d", got.Port, port)
 		}
-		if _, got := p.withDraining(b, b.cluster, b.request); got.PortName != portName {
-			t.Errorf("the request with terminating pods has the port %q, want %q", got.PortName, portName)
+		if _, got := p.withDraining(b, b.cluster, b.request); got.Port != port {
+			t.Errorf("the request with terminating pods has the port %d, want %d", got.Port, port)
 		}
 	}
 }

@@ -57,10 +57,6 @@ const (
 	Add32       byte = 0x6a
 	Sub32       byte = 0x6b
 	Add64       byte = 0x7c
-	Mul64       byte = 0x7e
-	Or64        byte = 0x84
-	Shl64       byte = 0x86
-	Extend32U   byte = 0xad
 	Eqz32       byte = 0x45
 	GtS32       byte = 0x4a
 )

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/heap"
@@ -53,9 +52,6 @@ func diffRunning(ctx context.Context, sess *session.Session, file string, paths 
 	result, _, err := sess.Evaluate(ctx, sess.Config(), in.Snapshot, false)
 	if err != nil {
 		return err
-	}
-	if names := sess.UnpublishedSettings(); len(names) > 0 {
-		fmt.Fprintf(sess.Err, "note: pods before version 0.15.0 do not publish these settings; pass those that yours set: --%s\n", strings.Join(names, ", --"))
 	}
 	r, err := running.Compare(old, result, sess.Admitter().Tenant)
 	if err != nil {

@@ -46,12 +46,9 @@ With --cluster, lists every replica and its configuration hash instead.`,
 			}
 			if format == "json" {
 				status := map[string]any{"envoy": v.EnvoyStatus, "nodes": v.Nodes, "errors": v.Errors, "policies": v.Policies, "modules": v.Modules,
-					"held_revisions": heldRevisions(v), "recent_changes": v.RecentChanges}
+					"held_revisions": heldRevisions(v), "recent_changes": v.RecentChanges, "incidents": v.Incidents}
 				if v.Cluster != nil {
 					status["api_server"] = v.Cluster
-				}
-				if v.Incidents != nil { // An older release has none.
-					status["incidents"] = v.Incidents
 				}
 				if v.Heap != nil {
 					status["envoy_heap"] = v.Heap
@@ -166,11 +163,9 @@ func writeStatus(out io.Writer, v *gateway.Overview) error {
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	if v.RecentChanges != nil { // An older release has none.
-		fmt.Fprintln(out)
-		if err := v.RecentChanges.Write(out); err != nil {
-			return err
-		}
+	fmt.Fprintln(out)
+	if err := v.RecentChanges.Write(out); err != nil {
+		return err
 	}
 	if v.Policies != nil {
 		fmt.Fprintln(out)

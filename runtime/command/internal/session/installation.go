@@ -91,7 +91,7 @@ func (sess *Session) inheritFromReport(c *input.Cluster, r *tenantreport.Report)
 	if json.Unmarshal([]byte(r.Installation.Settings[podinput.ReportKey]), &pods.Translators) != nil {
 		pods = nil // A pod before 0.16.0 has written the report.
 	}
-	err := sess.inherit(r.Installation.Settings, source)
+	err := sess.Settings.Inherit(r.Installation.Settings, source)
 	sess.usePodInput(c, pods, "the grants of tenant "+r.Tenant+" and the settings of "+source)
 	return err
 }
@@ -110,8 +110,9 @@ func (sess *Session) inheritFromReplicas(c *input.Cluster, members []replicas.Me
 	if other := members[0].Namespace; other != newest.Namespace {
 		return fmt.Errorf("namespaces %s and %s both have an installation; select one with --namespace", other, newest.Namespace)
 	}
+	noteOutdatedPod(sess.Err, members)
 	source := "the installation in namespace " + newest.Namespace
-	err := sess.inherit(newest.Settings, source)
+	err := sess.Settings.Inherit(newest.Settings, source)
 	sess.usePodInput(c, podInputOf(members), "the settings of "+source)
 	return err
 }
@@ -125,20 +126,6 @@ func podInputOf(members []replicas.Member) *podinput.Input {
 	}
 	return members[len(members)-1].Input
 }
-
-// laterSettings are published since version 0.15.0. Such a pod publishes the first of them even if it is not set.
-var laterSettings = []string{"route-metrics", "traffic-attribution", "bind-address", "request-headers-timeout", "tls-handshake-timeout", "health-port"}
-
-func (sess *Session) inherit(published map[string]string, source string) error {
-	if _, isRecent := published[laterSettings[0]]; !isRecent {
-		sess.unpublished = slices.DeleteFunc(slices.Clone(laterSettings), sess.Settings.IsSet)
-	}
-	return sess.Settings.Inherit(published, source)
-}
-
-// UnpublishedSettings returns the settings that change Envoy's configuration, that the installation of --cluster is too old to publish,
-// and that the user has not set.
-func (sess *Session) UnpublishedSettings() []string { return sess.unpublished }
 
 // noteNoInstallation reports that the flags select no installation. That is not an error, because a check can precede it.
 func (sess *Session) noteNoInstallation() {

@@ -33,8 +33,6 @@ type Session struct {
 	modules *modules.Modules
 	// envoyVersion replaces the version of this machine's Envoy as the target, unless it is "".
 	envoyVersion string
-	// unpublished names the settings that the installation of --cluster is too old to publish.
-	unpublished []string
 	// regoNote is shared with the forks.
 	regoNote *sync.Once
 }

@@ -27,7 +27,7 @@ func StaleHandler(isStale func() bool, next grpc.StreamHandler) grpc.StreamHandl
 type replicaState int
 
 const (
-	// replicaUnknown is the state of a replica that does not respond, or is older than 0.8.0.
+	// replicaUnknown is the state of a replica that does not respond.
 	replicaUnknown replicaState = iota
 	replicaStale
 	replicaCurrent
