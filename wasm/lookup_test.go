@@ -115,7 +115,8 @@ func TestLookupObeysGrantAndLimits(t *testing.T) {
 			if err != nil {
 				got = codeOf(err) + " " + err.Error()
 			} else {
-				got = trial.Logs()[0].Text
+				_, logs := trial.module.stats.read()
+				got = logs[0].Text
 			}
 			if !strings.Contains(got, c.want) {
 				t.Errorf("got %s, want %s", got, c.want)

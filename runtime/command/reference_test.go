@@ -12,11 +12,22 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/deploy"
 	"github.com/chancery-gateway/chancery/runtime/gateway"
 	"github.com/chancery-gateway/chancery/runtime/internal/dev/docgen"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/memory"
+	"github.com/chancery-gateway/chancery/runtime/metrics"
 	"github.com/chancery-gateway/chancery/runtime/webhook"
 	"github.com/chancery-gateway/chancery/wasm"
 )
 
 var updatePages = flag.Bool("update", false, "rewrite the generated pages in docs/reference/")
+
+// gatewayMetrics returns a gateway's own metrics, without the collectors in its options.
+func gatewayMetrics() *metrics.Metrics {
+	m := metrics.New("")
+	m.WatchValidator(func() metrics.Validator { return metrics.Validator{} })
+	m.Register(new(gateway.Gateway).Collector())
+	m.Register(new(memory.Monitor))
+	return m
+}
 
 // TestReferencePages compares the generated pages with the program. `make generate` runs it with -update.
 func TestReferencePages(t *testing.T) {
@@ -26,7 +37,7 @@ func TestReferencePages(t *testing.T) {
 	kinds, routePolicy, kindsErr := docgen.Kinds(own, emissary)
 	values, valuesErr := os.ReadFile("../deploy/chart/values.yaml")
 	chart, chartErr := docgen.ChartValues(string(values))
-	metrics, metricsErr := docgen.Metrics(gateway.DescribeMetrics, new(server.PolicyMetrics).Describe, webhook.NewMeasures(nil).Describe, wasm.Metrics{}.Describe,
+	metricsPage, metricsErr := docgen.Metrics(gatewayMetrics().Describe, new(server.PolicyMetrics).Describe, webhook.NewMeasures(nil).Describe, wasm.Metrics{}.Describe,
 		new(brake.Brake).Describe)
 	schema, schemaErr := os.ReadFile("../../translators/ir/schema.json")
 	irPage, irErr := docgen.IR(schema)
@@ -45,7 +56,7 @@ func TestReferencePages(t *testing.T) {
 		"rego.md":                rego,
 		"alerts.md":              alerts,
 		"ir.md":                  irPage,
-		"metrics.md":             metrics,
+		"metrics.md":             metricsPage,
 		"diagnostic-codes.md":    codesPage(),
 		"policy-library.md":      library,
 	} {

@@ -195,7 +195,7 @@ func TestTenantCannotRedirectConsulWatches(t *testing.T) {
 ConsulResolver default/dc1 address: consul.test
 KubernetesServiceResolver b/dc1
 Annotated b/holder apiVersion: getambassador.io/v3alpha1, kind: KubernetesServiceResolver, name: dc1, namespace: a`))
-	if resolver, _ := emissary.New(emissary.Options{}).Consul(in.addTo(snapshot.Empty()), in.objects[0]); resolver != in.objects[1] {
+	if resolver, _ := emissary.New(emissary.Options{}).ConsulInView(snapshot.NewView(in.addTo(snapshot.Empty())), in.objects[0]); resolver != in.objects[1] {
 		t.Errorf("the Mapping is resolved by %v", resolver)
 	}
 }

@@ -38,6 +38,9 @@ var (
 // stateCollector derives metrics from the gateway's state at each scrape, which adds no work to configuration updates.
 type stateCollector struct{ *Gateway }
 
+// Collector returns the collector of the metrics that derive from the gateway's state.
+func (g *Gateway) Collector() prometheus.Collector { return stateCollector{g} }
+
 // Describe implements prometheus.Collector.
 func (stateCollector) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{descReady, descStale, descCluster, descConfig, descClients, descRejected, descExpiry, descReported, descPlatform, descByCode, descEndpoints, descBackend, descServed, descStopped, descLostHosts, descChanged, descPool, descLogLevel, descInfo} {

@@ -207,9 +207,6 @@ func New(o Options) (*Writer, error) {
 // Leading reports whether this replica is the leader.
 func (w *Writer) Leading() bool { return w.leading.Load() }
 
-// Writes returns how many statuses were written so far.
-func (w *Writer) Writes() int64 { return w.writes.Load() }
-
 // Observe replaces the previous observation. It does not block.
 func (w *Writer) Observe(o Observation) {
 	o.rememberPools(w.latest.Load())

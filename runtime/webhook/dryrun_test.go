@@ -240,7 +240,8 @@ func TestRejectedEditIsNotCompared(t *testing.T) {
 	trial := newTrial()
 	trial.Observe(snapshot.Empty().Derive(baseObjects(t, 2), nil, nil))
 	for _, admitted := range []bool{true, false} {
-		out, err := trial.Decide(t.Context(), object(t, mapping, 1, "/moved/", false), false, false, func([]snapshot.Diagnostic) bool { return admitted })
+		edit := webhook.Edit{Object: object(t, mapping, 1, "/moved/", false)}
+		out, err := trial.DecideEdit(t.Context(), edit, func(*webhook.Outcome) bool { return admitted })
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -71,13 +71,6 @@ func (f *failure) age() time.Duration {
 	return time.Since(f.since)
 }
 
-// Outage returns how long the API server has been unreachable or has rejected the credentials, and 0 while it responds.
-func (s *Source) Outage() time.Duration {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.outage.age()
-}
-
 // Behind reports whether the API server is unavailable, or has returned so recently that the watches may not have resumed. Errors
 // of single kinds do not count, because every replica gets those.
 func (s *Source) Behind() bool {

@@ -16,14 +16,6 @@ import (
 // can exist in every namespace.
 const maxElsewhere = 16
 
-// Mentioned is MissingFrom for the source's newest snapshot.
-func (s *Source) Mentioned(ctx context.Context, o *snapshot.Object) []*snapshot.Object {
-	s.state.mu.Lock()
-	newest := s.state.last
-	s.state.mu.Unlock()
-	return s.MissingFrom(ctx, newest, o)
-}
-
 // MissingFrom reads the Secrets that an object or its annotation mentions and that live lacks. A dry run of the object needs them.
 // Secrets that cannot be read before ctx ends are omitted.
 func (s *Source) MissingFrom(ctx context.Context, live *snapshot.Snapshot, o *snapshot.Object) []*snapshot.Object {

@@ -232,11 +232,7 @@ func (r *repository) blob(h v1.Hash) (io.ReadCloser, error) {
 }
 
 // Pull resolves a reference in a registry. ctx also governs later reads from the image.
-func Pull(ctx context.Context, reference string, a Access) (*Image, error) {
-	return new(Cache).Pull(ctx, reference, a)
-}
-
-// Pull is the function Pull for a reference that is polled. A tag costs one HEAD request while it does not move, and a digest none.
+// A tag costs one HEAD request while it does not move, and a digest none.
 func (c *Cache) Pull(ctx context.Context, reference string, a Access) (*Image, error) {
 	r, err := c.connect(ctx, reference, a)
 	if err != nil {

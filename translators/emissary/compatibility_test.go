@@ -43,7 +43,7 @@ func TestEnvironmentExpansion(t *testing.T) {
 		t.Errorf("tracing %+v goes to %+v", chain.Tracing, collector)
 	}
 	want(t, w.translate(t, "ConsulResolver/c"), "error CH-ENV-001 spec.address")
-	if resolver, _ := w.Consul(w.snapshot, w.snapshot.Get(api.KindMapping, "app", "m")); resolver != nil {
+	if resolver, _ := w.ConsulInView(snapshot.NewView(w.snapshot), w.snapshot.Get(api.KindMapping, "app", "m")); resolver != nil {
 		t.Error("a resolver with a forbidden variable is queried")
 	}
 }

@@ -110,7 +110,7 @@ func TestConsulResolverOfAMapping(t *testing.T) {
 				w.object(t, "ConsulResolver/app/consul").Parent = &snapshot.Object{Ref: snapshot.Ref{Kind: "Service", Namespace: "blog", Name: "web"}}
 			}
 			got := ""
-			if found, service := w.Consul(w.snapshot, w.object(t, "Mapping/app/m")); found != nil {
+			if found, service := w.ConsulInView(snapshot.NewView(w.snapshot), w.object(t, "Mapping/app/m")); found != nil {
 				got = found.Namespace
 				wantValue(t, "service", service, "web")
 			}

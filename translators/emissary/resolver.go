@@ -43,13 +43,8 @@ func (l *translation) resolver(name string) (kind string, found *snapshot.Object
 	return kind, found
 }
 
-// Consul returns the ConsulResolver that a Mapping or TCPMapping uses, and the name of its service in Consul. The resolver is
-// nil if the object does not use Consul.
-func (f *FrontEnd) Consul(s *snapshot.Snapshot, o *snapshot.Object) (of *snapshot.Object, service string) {
-	return f.ConsulInView(snapshot.NewView(s), o)
-}
-
-// ConsulInView is like Consul, but ignores the objects that the view hides.
+// ConsulInView returns the ConsulResolver that a Mapping or TCPMapping uses, and the name of its service in Consul. The resolver is
+// nil if the object does not use Consul. It ignores the objects that the view hides.
 func (f *FrontEnd) ConsulInView(v *snapshot.View, o *snapshot.Object) (of *snapshot.Object, service string) {
 	if !f.Owns(o) {
 		return nil, ""

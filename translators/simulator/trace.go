@@ -155,16 +155,3 @@ func (t *Trace) end(kind OutcomeKind, status uint32, reason string) Trace {
 	t.Outcomes = append(t.Outcomes, Outcome{Share: 100, Kind: kind, Status: status, Reason: reason})
 	return *t
 }
-
-// Share returns the percentage of requests that go to the cluster, over all outcomes.
-func (t *Trace) Share(cluster string) float64 {
-	sum := 0.0
-	for i := range t.Outcomes {
-		for _, c := range t.Outcomes[i].Clusters {
-			if c.Name == cluster {
-				sum += c.Share
-			}
-		}
-	}
-	return sum
-}

@@ -15,7 +15,7 @@ func TestPlainFilesPushedByOras(t *testing.T) {
 		return oci.Layer{MediaType: "application/vnd.oci.image.layer.v1.tar", Content: []byte(content), Annotations: map[string]string{annotationTitle: name}}
 	}
 	read := func(layers ...oci.Layer) error {
-		image, err := oci.Pull(t.Context(), r.Push(layers...), oci.Access{})
+		image, err := new(oci.Cache).Pull(t.Context(), r.Push(layers...), oci.Access{})
 		if err != nil {
 			t.Fatal(err)
 		}

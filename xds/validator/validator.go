@@ -192,14 +192,6 @@ func (v *Validator) updateStatus(change func(*Status)) {
 	change(&v.status)
 }
 
-// Start starts Envoy if it is not running, so that the first call to Judge does not wait for it.
-func (v *Validator) Start(ctx context.Context) error {
-	v.runMu.Lock()
-	defer v.runMu.Unlock()
-	_, err := v.ensureChild(ctx)
-	return err
-}
-
 var errClosed = errors.New("the validator is closed")
 
 // ensureChild returns the running child, or starts one. The caller must hold runMu.

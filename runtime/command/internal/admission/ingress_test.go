@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/runtime/settings"
+	"github.com/chancery-gateway/chancery/runtime/webhook"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
@@ -27,7 +28,8 @@ func TestTLSIngressDoesNotAffectAnotherHost(t *testing.T) {
 			cert, key),
 		object(ingress, "shop.test", ""),
 	}, nil, nil))
-	out, err := trial.Review(t.Context(), object(ingress, "example.com", `{"hosts": ["example.com"], "secretName": "s"}`))
+	edit := webhook.Edit{Object: object(ingress, "example.com", `{"hosts": ["example.com"], "secretName": "s"}`)}
+	out, err := trial.DecideEdit(t.Context(), edit, func(*webhook.Outcome) bool { return true })
 	if err != nil {
 		t.Fatal(err)
 	}

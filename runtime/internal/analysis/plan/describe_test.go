@@ -156,7 +156,7 @@ func TestShowValuesShowsTheInputButNoSecret(t *testing.T) {
 	d := New(compileSample(t, sampleRoute("matches: [{headers: [{name: x-a, value: tested}]}]")+
 		samplePolicy("HTTPRoute", "r", "apiKey: {secretRef: {name: keys}}, requestHeaders: {set: {x-b: sent}}")))
 	d.ShowValues = true
-	text := Text(d.All())
+	text := TextWithin(snapshot.Ref{}, d.All())
 	if !strings.Contains(text, "tested") || !strings.Contains(text, "sent") || strings.Contains(text, marker) {
 		t.Errorf("want the two headers' values, and no key:\n%s", text)
 	}

@@ -175,10 +175,7 @@ func (d *Describer) written(ref snapshot.Ref) snapshot.Ref {
 // maxValueColumn keeps one long value from moving the sources of all other lines.
 const maxValueColumn = 40
 
-// Text returns a title and a table for each section.
-func Text(sections []Section) string { return TextWithin(snapshot.Ref{}, sections) }
-
-// TextWithin is Text for a caller that has printed the name of an object.
+// TextWithin returns a title and a table for each section. The titles omit the object, whose name the caller has printed.
 func TextWithin(object snapshot.Ref, sections []Section) string {
 	var b strings.Builder
 	for _, s := range sections {
