@@ -24,7 +24,7 @@ func (g *Gateway) loadLastGood() {
 		g.log.Warn("cannot load the last known good configuration", "error", err)
 	default:
 		g.passwords.Update(envoy.PasswordFiles(set))
-		g.server.Restore(set)
+		g.server.Restore(envoy.WithKeepalive(set))
 		g.saved = set
 		g.stale.Store(true)
 		g.log.Info("serving the last known good configuration until the first compile", "dir", g.options.StateDir)
