@@ -14,9 +14,6 @@ var sorted = jsontext.ReorderRawObjects(true)
 // Numbers are unchanged. It reports false unless v is one well-formed JSON value with no duplicate names and at most 1,000
 // levels of nesting. In that case, the caller must discard the appended bytes.
 func AppendCanonical(b []byte, v jsontext.Value) ([]byte, bool) {
-	if out, ok := appendSimple(b, v); ok {
-		return out, true
-	}
 	if tooDeep(v) {
 		return b, false
 	}
