@@ -103,7 +103,7 @@ func (b *jsonWriter) virtualHost(v *VirtualHost) {
 	b.value(v.Name)
 	b.literal(",\n          \"domains\": ")
 	b.value(v.Domains)
-	writeArrayField(b, 10, "routes", v.Routes, b.route)
+	writeArrayField(b, 10, "routes", v.Routes, func(r *Route) { b.value(r) })
 	if v.HTTP3Port != 0 {
 		b.literal(",\n          \"http3Port\": ")
 		b.value(v.HTTP3Port)
