@@ -185,11 +185,12 @@ func (c *cache) highest(name string) string {
 func (c *cache) recordPromotion(name, promoted string, mayLower bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	next, isNumbered := semver.Parse(promoted)
-	if !isNumbered { // a Rego translator
+	if !semver.IsValid(promoted) { // a Rego translator
 		return nil
 	}
-	if before, ok := semver.Parse(c.promoted[name]); ok && next.Compare(before) <= 0 && !mayLower {
+	before := c.promoted[name]
+	isHighest := !semver.IsValid(before) || semver.Older(before, promoted)
+	if !isHighest && !mayLower {
 		return nil
 	}
 	c.promoted[name] = promoted

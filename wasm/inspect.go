@@ -169,7 +169,7 @@ func ParseManifest(text []byte) (*abi.Manifest, error) {
 	if !namePattern.MatchString(m.Name) {
 		return nil, bad("name", "%q is not a valid name: use up to 63 lower-case letters, digits and dashes", safetext.Escape(m.Name, 100))
 	}
-	if _, ok := semver.Parse(m.Version); !ok {
+	if !semver.IsValid(m.Version) {
 		return nil, bad("version", "%q must be a version such as 1.2.3 or 1.2.3-rc.1", safetext.Escape(m.Version, 100))
 	}
 	if len(m.Phases) == 0 {
