@@ -1,8 +1,9 @@
 package wasm
 
 import (
-	"container/list"
 	"sync"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/wasm/abi"
@@ -47,52 +48,35 @@ type unitResult struct {
 // resultCache is an LRU cache of the last successful result for each unit.
 type resultCache struct {
 	mu      sync.Mutex
-	entries map[unitKey]resultSlot
-	order   list.List
-	limit   int
+	results simplelru.LRUCache[unitKey, *cachedResult]
 }
 
-// resultSlot repeats the result's sources, because each compile passes those of all results to drop.
-type resultSlot struct {
-	*list.Element
+// cachedResult repeats the key and the result's sources, because each compile passes those of all results to drop.
+type cachedResult struct {
+	key     unitKey
 	sources []snapshot.Ref
-}
-
-type resultCacheEntry struct {
-	key    unitKey
-	answer *unitResult
+	result  *unitResult
 }
 
 func newResultCache(limit int) *resultCache {
-	return &resultCache{entries: map[unitKey]resultSlot{}, limit: limit}
+	results, _ := simplelru.NewLRU[unitKey, *cachedResult](limit, nil) // fails only without capacity
+	return &resultCache{results: results}
 }
 
 // get returns the last successful result for the unit, or nil. The caller must compare its input hash.
 func (m *resultCache) get(k unitKey) *unitResult {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	e := m.entries[k].Element
-	if e == nil {
-		return nil
+	if cached, found := m.results.Get(k); found {
+		return cached.result
 	}
-	m.order.MoveToFront(e)
-	return e.Value.(*resultCacheEntry).answer
+	return nil
 }
 
 func (m *resultCache) put(k unitKey, a *unitResult) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if e := m.entries[k].Element; e != nil {
-		e.Value.(*resultCacheEntry).answer = a
-		m.entries[k] = resultSlot{e, a.sources}
-		m.order.MoveToFront(e)
-		return
-	}
-	m.entries[k] = resultSlot{m.order.PushFront(&resultCacheEntry{k, a}), a.sources}
-	if m.order.Len() > m.limit {
-		last := m.order.Back()
-		delete(m.entries, m.order.Remove(last).(*resultCacheEntry).key)
-	}
+	m.results.Add(k, &cachedResult{key: k, sources: a.sources, result: a})
 }
 
 // copyFrom imports the results of the previous version, marked as stale. If the first calls of the new version fail, the units keep
@@ -100,12 +84,11 @@ func (m *resultCache) put(k unitKey, a *unitResult) {
 func (m *resultCache) copyFrom(o *resultCache, withLower bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for e := o.order.Back(); e != nil; e = e.Prev() {
-		old := e.Value.(*resultCacheEntry)
+	for _, old := range o.results.Values() { // the least recently used first
 		if old.key.phase == abi.Lower && !withLower {
 			continue
 		}
-		a := *old.answer
+		a := *old.result
 		a.stale = true
 		m.put(old.key, &a)
 	}
@@ -134,11 +117,10 @@ func (h *Host) DropResults(isObsolete func(p abi.Phase, key string, sources []sn
 func (m *resultCache) drop(isObsolete func(abi.Phase, string, []snapshot.Ref) bool) (remaining int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for k, e := range m.entries {
-		if isObsolete(k.phase, k.key, e.sources) {
-			m.order.Remove(e.Element)
-			delete(m.entries, k)
+	for _, cached := range m.results.Values() {
+		if isObsolete(cached.key.phase, cached.key.key, cached.sources) {
+			m.results.Remove(cached.key)
 		}
 	}
-	return len(m.entries)
+	return m.results.Len()
 }
