@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 )
@@ -75,25 +76,13 @@ func scan(file string, data []byte, d dialect, afterDocument func(*stream)) []Do
 		return []Document{failed(file, 0, data[:0], problem{code: TooBig,
 			message: fmt.Sprintf("the file has %d bytes; the limit is %d", len(data), MaxFile), help: "split the file"})}
 	}
-	if isUTF16(data) {
-		data, _ = utf16.NewDecoder().Bytes(data) // fails only without a byte order mark
-	}
-	data = bytes.TrimPrefix(data, byteOrderMark)
+	data, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), data) // never fails: it replaces invalid UTF-16
 	s := stream{file: file, dialect: d, isUTF8: utf8.Valid(data), left: len(data), size: len(data)}
 	split(data, func(line int, text []byte) {
 		s.document(line, text)
 		afterDocument(&s)
 	})
 	return s.docs
-}
-
-var (
-	byteOrderMark = []byte("\xef\xbb\xbf")
-	utf16         = unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM)
-)
-
-func isUTF16(data []byte) bool {
-	return bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff"))
 }
 
 // split calls each for every document of a YAML stream, with the number of its first content line and its text from there.

@@ -10,6 +10,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
 	"github.com/chancery-gateway/chancery/snapshot/internal/jsonscan"
 )
 
@@ -20,16 +23,7 @@ const batchSize = 1 << 20
 // or List item at a time; each of them is limited to MaxFile bytes. The items of a List cannot share YAML anchors. The
 // error is that of the reader.
 func Stream(file string, r io.Reader, each func([]Document)) error {
-	in := bufio.NewReaderSize(r, 64<<10)
-	head, err := in.Peek(len(byteOrderMark))
-	switch {
-	case err != nil && !errors.Is(err, io.EOF):
-		return err
-	case isUTF16(head):
-		in = bufio.NewReaderSize(utf16.NewDecoder().Reader(in), 64<<10)
-	case bytes.Equal(head, byteOrderMark):
-		_, _ = in.Discard(len(head)) // buffered
-	}
+	in := bufio.NewReaderSize(transform.NewReader(r, unicode.BOMOverride(transform.Nop)), 64<<10)
 	s := &splitter{stream: stream{file: file}, in: in, each: each, line: 1}
 	for s.more() {
 		if s.atJSONObject() {

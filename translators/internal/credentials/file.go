@@ -2,13 +2,13 @@
 package credentials
 
 import (
-	"bytes"
 	"fmt"
 	"iter"
 	"strings"
 	"unicode"
 
 	textunicode "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 const byteOrderMark = "\ufeff"
@@ -33,9 +33,8 @@ func (l line) valid() bool {
 
 // lines yields the lines of a file that are neither empty nor comments.
 func lines(file []byte) iter.Seq[line] {
-	if bytes.HasPrefix(file, []byte{0xff, 0xfe}) || bytes.HasPrefix(file, []byte{0xfe, 0xff}) { // from PowerShell's ">"
-		file, _ = textunicode.UTF16(textunicode.LittleEndian, textunicode.ExpectBOM).NewDecoder().Bytes(file) // replaces invalid input
-	}
+	// PowerShell's ">" writes UTF-16.
+	file, _, _ = transform.Bytes(textunicode.BOMOverride(transform.Nop), file) // never fails: it replaces invalid UTF-16
 	all := strings.NewReplacer("\r\r\n", "\n", "\r\n", "\n", "\r", "\n").Replace(string(file))
 	return func(yield func(line) bool) {
 		for i, text := range strings.Split(all, "\n") {
