@@ -21,7 +21,7 @@ func TestLimitsPage(t *testing.T) {
 	for _, c := range []struct{ row, text, dir, name string }{
 		{"Manifest file", "above %s", "snapshot/files", "streamAbove"},
 		{"One document", "| %s;", "snapshot/manifest", "MaxFile"},
-		{"YAML document", "| %s", "snapshot/manifest", "maxFullParse"},
+		{"YAML document", "| %s", "snapshot/manifest", "maxYAMLDocument"},
 		{"YAML document", "and %s list", "snapshot/manifest", "maxEntries"},
 		{"Fields of a RoutePolicy", "than %s errors", "runtime/internal/evaluate/salvage", "maxErrors"},
 		{"Fields of a RoutePolicy", "| %s;", "runtime/internal/evaluate/salvage", "maxFields"},

@@ -1,8 +1,8 @@
 // Package manifest splits manifests into documents and converts each to JSON. It reads YAML streams, JSON values, List
 // kinds, the snapshot JSON of Emissary-ingress, and objects that are embedded in annotations.
 //
-// The text is first split at document markers, so that a syntax error affects only one document. fastScanner converts the usual
-// block style directly to JSON, and fullParser handles all other YAML and all errors. Both interpret YAML as kubectl does.
+// The text is first split at document markers, so that a syntax error affects only one document. go.yaml.in/yaml parses each
+// document, and yamlConverter interprets the syntax tree as kubectl does.
 package manifest
 
 import (
@@ -24,8 +24,8 @@ const (
 	MaxFile = 64 << 20
 	// MaxDepth is the greatest nesting depth of one document.
 	MaxDepth = 200
-	// maxFullParse is the greatest size of a document that needs the full YAML parser, in bytes.
-	maxFullParse = 32 << 20
+	// maxYAMLDocument is the greatest size of a YAML document, in bytes.
+	maxYAMLDocument = 32 << 20
 	// maxWarnings is the number of syntax warnings that one document reports.
 	maxWarnings = 100
 	// maxTypeName is the greatest length of a kind or apiVersion that a typed list passes on to its items.
@@ -54,13 +54,12 @@ type Document struct {
 // set and does not affect the others.
 func Documents(file string, data []byte) []Document { return documents(file, data, manifestDialect) }
 
-// Batches is like Documents, but passes the documents to each in batches. It reuses the memory of a batch and of its JSON after
-// each has returned.
+// Batches is like Documents, but passes the documents to each in batches. It reuses the memory of a batch after each has returned.
 func Batches(file string, data []byte, each func([]Document)) {
 	each(scan(file, data, manifestDialect, func(s *stream) {
 		if len(s.docs) >= 1024 {
 			each(s.docs)
-			s.docs, s.out = s.docs[:0], s.out[:0]
+			s.docs = s.docs[:0]
 		}
 	}))
 }
@@ -77,7 +76,7 @@ func scan(file string, data []byte, d dialect, afterDocument func(*stream)) []Do
 			message: fmt.Sprintf("the file has %d bytes; the limit is %d", len(data), MaxFile), help: "split the file"})}
 	}
 	data, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), data) // never fails: it replaces invalid UTF-16
-	s := stream{file: file, dialect: d, isUTF8: utf8.Valid(data), left: len(data), size: len(data)}
+	s := stream{file: file, dialect: d, isUTF8: utf8.Valid(data), size: len(data)}
 	split(data, func(line int, text []byte) {
 		s.document(line, text)
 		afterDocument(&s)
@@ -137,6 +136,9 @@ func isMarker(line []byte) bool {
 	return isDashes && isBlank(bytes.TrimSpace(rest)) // kubectl also accepts "---#" and Unicode spaces
 }
 
+// isSpace reports whether the byte is white space in JSON and YAML.
+func isSpace(c byte) bool { return c == ' ' || c == '\n' || c == '\t' || c == '\r' }
+
 // isBlank reports whether a line is empty or only a comment. In YAML, a comment also ends at the rarer line breaks.
 func isBlank(line []byte) bool {
 	line = bytes.Trim(line, " \t\r\n")
@@ -172,10 +174,6 @@ type stream struct {
 	failures int
 	// size is the file's size, and consumed is the size of the text of docs.
 	size, consumed int
-
-	scanner fastScanner
-	out     []byte // the JSON of earlier documents, with spare capacity
-	left    int    // approximate size of the unread text
 }
 
 // document reads one document of the stream.
@@ -240,29 +238,18 @@ func (s *stream) addConverted(line int, text []byte, c conversion) {
 	attachWarnings(s.docs[before:], line, c.warnings)
 }
 
-// convert reads a YAML document with the fast scanner, and with the full parser if the scanner cannot.
+// convert returns the JSON form of a YAML document.
 func (s *stream) convert(text []byte) (conversion, *problem) {
-	// Documents share one JSON buffer, which is slightly larger than their text.
-	if free := cap(s.out) - len(s.out); free < len(text)+len(text)/4+64 {
-		s.out = make([]byte, 0, max(min(s.left+s.left/8, 1<<20), 2*len(text)+64))
-	}
-	s.left -= len(text)
-	p := &s.scanner
-	p.reset(text, s.out[len(s.out):])
-	if p.document() {
-		// If the JSON did not fit, append has moved it elsewhere, and the shared buffer is still free.
-		if free := cap(s.out) - len(s.out); len(p.out) <= free {
-			s.out = s.out[:len(s.out)+len(p.out)]
-		}
-		return conversion{out: slices.Clip(p.out), head: p.head}, nil
-	}
-	f := fullParser{text: text, skipLineSearch: s.failures > 20, dialect: s.dialect}
+	f := yamlConverter{text: text, skipLineSearch: s.failures > 20, dialect: s.dialect}
 	if p := f.document(); p != nil {
 		return conversion{}, p
 	}
 	head := topLevelFields{kind: f.kind, items: f.list, emissary: f.emissary}
 	return conversion{out: f.out, head: head, warnings: f.warnings}, nil
 }
+
+// span is a range of offsets.
+type span struct{ start, end int }
 
 // topLevelFields holds the fields that identify a document as an object, a List or an Emissary snapshot.
 type topLevelFields struct {

@@ -7,8 +7,8 @@ import (
 	"regexp"
 )
 
-// maxEntries is the greatest number of list items and mapping entries in a document that needs the full YAML parser. Its syntax
-// tree takes about 200 bytes for each value, although "1," has only two.
+// maxEntries is the greatest number of list items and mapping entries in a YAML document. Its syntax tree
+// takes about 200 bytes for each value, although "1," has only two.
 const maxEntries = 2_000_000
 
 // CheckEntries returns an error if a document of a YAML stream has too many entries. Call it before parsing all of the stream.

@@ -11,7 +11,7 @@ import (
 var yamlError = regexp.MustCompile(`^yaml: (?:unmarshal errors:\s*)?(?:line (\d+): )?`)
 
 // syntax converts a parser error to a problem with a line and a suggested fix.
-func (f *fullParser) syntax(err error) *problem {
+func (f *yamlConverter) syntax(err error) *problem {
 	if at := templateLine(f.text); at >= 0 {
 		return templateProblem(at)
 	}
@@ -60,7 +60,7 @@ func (f *fullParser) syntax(err error) *problem {
 
 // errorLine returns the line that causes the error. The parser reports the start of the mapping or list, which may be far
 // above. The text before the offending line parses, so a binary search finds that line.
-func (f *fullParser) errorLine(from int, message string) int {
+func (f *yamlConverter) errorLine(from int, message string) int {
 	const maxSearched = 256 << 10 // each step of the search parses the text again
 	var ends []int
 	for at := 0; at < len(f.text); {
@@ -93,7 +93,7 @@ var explanations = []struct{ contains, help string }{
 }
 
 // find returns the first matching line, counted from 0, or 0 if none matches.
-func (f *fullParser) find(matches func(line []byte) bool) int {
+func (f *yamlConverter) find(matches func(line []byte) bool) int {
 	n := 0
 	for l := range bytes.Lines(f.text) {
 		if matches(l) {
@@ -105,7 +105,7 @@ func (f *fullParser) find(matches func(line []byte) bool) int {
 }
 
 // line returns the line of that number, counted from 0.
-func (f *fullParser) line(n int) []byte {
+func (f *yamlConverter) line(n int) []byte {
 	at := 0
 	for ; n > 0; n-- {
 		at = lineEnd(f.text, at)
@@ -122,7 +122,7 @@ func isConflictMarker(line []byte) bool { return bytes.HasPrefix(line, []byte("<
 
 func hasControlCharacter(line []byte) bool {
 	for _, c := range line {
-		if isControl(c) && !isSpace(c) {
+		if isControl := c < ' ' || c == 0x7f; isControl && !isSpace(c) {
 			return true
 		}
 	}

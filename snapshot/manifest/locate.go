@@ -18,19 +18,6 @@ func Locate(text []byte, path string) int {
 	if isOneLine := bytes.IndexByte(bytes.TrimRight(text, "\n"), '\n') < 0; isOneLine {
 		return 0
 	}
-	// Searching by indentation is cheaper than parsing. It can show that a field is absent only if the text is plain.
-	line, found := locatePlain(text, path)
-	if found {
-		return line
-	}
-	if foundParent := line > 0; foundParent && isPlain(text) {
-		return line
-	}
-	return locateParsed(text, path)
-}
-
-// locateParsed is Locate for any text.
-func locateParsed(text []byte, path string) int {
 	root := parseCached(text)
 	if root == nil {
 		return 0
@@ -66,7 +53,7 @@ type parsedText struct {
 var recentlyParsed sync.Pool
 
 func parseCached(text []byte) *yaml.Node {
-	if len(text) > maxFullParse || checkEntries(text) != nil {
+	if len(text) > maxYAMLDocument || checkEntries(text) != nil {
 		return nil
 	}
 	p, _ := recentlyParsed.Get().(*parsedText)
@@ -76,74 +63,6 @@ func parseCached(text []byte) *yaml.Node {
 	}
 	recentlyParsed.Put(p)
 	return p.root
-}
-
-// locatePlain finds a path of plain keys in block mappings by indentation. For an absent field it returns the line of the
-// nearest parent. It gives up, with line 0, on lists, on keys with dots or quotes, and on text that needs the full parser.
-func locatePlain(text []byte, path string) (line int, found bool) {
-	if strings.ContainsAny(path, "[\"") {
-		return 0, false
-	}
-	// These characters can start flow style, block scalars or anchors, or be indentation. Within a scalar they are harmless.
-	if bytes.ContainsAny(text, "{|>\t&") && !isPlain(text) {
-		return 0, false
-	}
-	key, path, more := strings.Cut(path, ".")
-	parent, indent := -1, -1 // the columns of the last key that was found, and of its members
-	n := -1
-	for row := range bytes.Lines(text) {
-		n++
-		body := bytes.TrimLeft(row, " ")
-		if len(body) == 0 || body[0] == '\n' || body[0] == '#' || body[0] == '\r' {
-			continue
-		}
-		at := len(row) - len(body)
-		if at <= parent {
-			break
-		}
-		first := indent < 0
-		if first {
-			indent = at
-		}
-		if at != indent {
-			continue
-		}
-		isSequence := first && body[0] == '-'
-		isQuotedKey := body[0] == '"' || body[0] == '\''
-		if isSequence || isQuotedKey {
-			return 0, false
-		}
-		rest, hasPrefix := bytes.CutPrefix(body, []byte(key))
-		if !hasPrefix || len(rest) == 0 {
-			continue
-		}
-		endsKey := rest[0] == ':' && (len(rest) == 1 || rest[1] <= ' ')
-		switch {
-		case rest[0] == '.' || rest[0] == ' ': // the key may continue, as in "app.kubernetes.io/name"
-			return 0, false
-		case !endsKey:
-			continue
-		case !more:
-			return n, true
-		case len(bytes.TrimSpace(rest[1:])) > 0:
-			return 0, false // a scalar, or something on the same line
-		}
-		key, path, more = strings.Cut(path, ".")
-		line, parent, indent = n, at, -1
-	}
-	return line, false
-}
-
-var scanners = sync.Pool{New: func() any { return new(fastScanner) }}
-
-// isPlain reports whether the text is valid and has only block collections and one-line scalars. Large texts go to parseCached,
-// because they can have many diagnostics.
-func isPlain(text []byte) bool {
-	const maxRescan = 4 << 10
-	p := scanners.Get().(*fastScanner)
-	defer scanners.Put(p)
-	p.reset(text, p.out[:0])
-	return len(text) <= maxRescan && p.document()
 }
 
 // step follows the first part of a path. The longest matching key wins, so that keys may contain dots.

@@ -22,7 +22,7 @@ type mergedMapping struct {
 
 // collect adds the entries of n that m does not have yet. As in kubectl, a later entry overrides an earlier one, even if
 // the later one is a merge key; within a list of merged mappings, the first takes precedence.
-func (f *fullParser) collect(m *mergedMapping, n *yaml.Node, depth int) *problem {
+func (f *yamlConverter) collect(m *mergedMapping, n *yaml.Node, depth int) *problem {
 	if depth > MaxDepth {
 		return &problem{code: TooDeep, line: n.Line - 1, message: fmt.Sprintf("merge keys (<<) are nested deeper than %d levels", MaxDepth),
 			help: "use fewer merge keys"}
@@ -81,7 +81,7 @@ func (f *fullParser) collect(m *mergedMapping, n *yaml.Node, depth int) *problem
 }
 
 // merge adds the mapping, or the list of mappings, that is the value of a merge key.
-func (f *fullParser) merge(m *mergedMapping, value *yaml.Node, depth int) *problem {
+func (f *yamlConverter) merge(m *mergedMapping, value *yaml.Node, depth int) *problem {
 	from := []*yaml.Node{unalias(value)}
 	if from[0].Kind == yaml.SequenceNode {
 		from = from[0].Content
@@ -100,7 +100,7 @@ func (f *fullParser) merge(m *mergedMapping, value *yaml.Node, depth int) *probl
 }
 
 // key returns a mapping key as a string. Numbers and booleans are formatted as sigs.k8s.io/yaml formats them.
-func (f *fullParser) key(k *yaml.Node) (string, *problem) {
+func (f *yamlConverter) key(k *yaml.Node) (string, *problem) {
 	n := unalias(k)
 	if n.Kind == yaml.ScalarNode {
 		// The unused end of the output serves as scratch space.
@@ -121,7 +121,7 @@ func (f *fullParser) key(k *yaml.Node) (string, *problem) {
 	return "", &problem{code: KeyNotString, line: k.Line - 1, message: "the key " + describeNode(n) + " is not a string", help: "put it in quotes"}
 }
 
-func (f *fullParser) warn(p problem) {
+func (f *yamlConverter) warn(p problem) {
 	if len(f.warnings) < maxWarnings && !slices.Contains(f.warnings, p) {
 		f.warnings = append(f.warnings, p)
 	}

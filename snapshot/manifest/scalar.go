@@ -6,7 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
+
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 // scalarKind is the type that a plain scalar resolves to.
@@ -70,9 +71,6 @@ func resolveNumber(dst []byte, in string) ([]byte, scalarKind, bool) {
 	case "+.inf", "+.Inf", "+.INF", "-.inf", "-.Inf", "-.INF":
 		return dst, kindFloat, false
 	}
-	if isDecimal(in) {
-		return append(dst, in...), kindInt, true
-	}
 	if isTimestamp(in) {
 		return appendString(dst, in), kindString, true
 	}
@@ -96,26 +94,7 @@ func resolveNumber(dst []byte, in string) ([]byte, scalarKind, bool) {
 	return appendString(dst, in), kindString, true
 }
 
-// isDecimal reports whether the text is a JSON integer of at most 18 digits, which can be copied without parsing.
-func isDecimal[T string | []byte](in T) bool {
-	at := 0
-	if in[0] == '-' {
-		at = 1
-	}
-	digits := len(in) - at
-	if digits == 0 || digits > 18 {
-		return false
-	}
-	if in[at] == '0' && len(in) > 1 { // 017 is octal, and -0 becomes 0
-		return false
-	}
-	for ; at < len(in); at++ {
-		if !isDigit(in[at]) {
-			return false
-		}
-	}
-	return true
-}
+func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
 // isTimestamp reports whether the text is a YAML timestamp, which starts with a year of four digits.
 func isTimestamp(in string) bool {
@@ -153,40 +132,8 @@ func appendFloat(dst []byte, f float64) ([]byte, scalarKind, bool) {
 	return dst, kindFloat, true
 }
 
-const hexDigits = "0123456789abcdef"
-
 // appendString writes a JSON string with no more escapes than JSON needs.
 func appendString[T string | []byte](dst []byte, s T) []byte {
-	dst = append(dst, '"')
-	start := 0
-	for i := 0; i < len(s); i++ {
-		c := s[i]
-		if c >= ' ' && c != '"' && c != '\\' {
-			continue
-		}
-		dst = append(dst, s[start:i]...)
-		start = i + 1
-		switch c {
-		case '"', '\\':
-			dst = append(dst, '\\', c)
-		case '\b':
-			dst = append(dst, `\b`...)
-		case '\f':
-			dst = append(dst, `\f`...)
-		case '\n':
-			dst = append(dst, `\n`...)
-		case '\r':
-			dst = append(dst, `\r`...)
-		case '\t':
-			dst = append(dst, `\t`...)
-		default:
-			dst = append(dst, `\u00`...)
-			dst = append(dst, hexDigits[c>>4], hexDigits[c&15])
-		}
-	}
-	dst = append(dst, s[start:]...)
-	return append(dst, '"')
+	dst, _ = jsontext.AppendQuote(dst, s) // invalid UTF-8 becomes U+FFFD
+	return dst
 }
-
-// isValidString reports whether a scalar of the full parser is UTF-8: escapes such as "\ud800" can make it something else.
-func isValidString(s string) bool { return utf8.ValidString(s) }

@@ -114,7 +114,6 @@ func (s *splitter) deliver() {
 		s.each(s.docs)
 		s.docs = make([]Document, 0, len(s.docs)+len(s.docs)/8)
 		s.undelivered = 0
-		s.left = batchSize
 	}
 }
 
@@ -165,7 +164,7 @@ func (s *splitter) yamlItems(list *openList, text []byte) []byte {
 	var item []byte
 	for s.more() {
 		next := s.peekLine()
-		startsItem := indentOf(next) == indent && (&fastScanner{src: next, pos: indent}).dash()
+		startsItem := indentOf(next) == indent && startsWithDash(next[indent:])
 		if !startsItem {
 			break
 		}
@@ -181,6 +180,12 @@ func (s *splitter) yamlItems(list *openList, text []byte) []byte {
 		s.listItem(list, line, bytes.Clone(item), true)
 	}
 	return text
+}
+
+// startsWithDash reports whether the text starts an entry of a block sequence, unlike "-1" or "---".
+func startsWithDash(text []byte) bool {
+	rest, found := bytes.CutPrefix(text, []byte("-"))
+	return found && (len(rest) == 0 || isSpace(rest[0]))
 }
 
 // jsonValue reads one JSON object, and the elements of its "items" one by one.

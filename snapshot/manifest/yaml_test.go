@@ -1,14 +1,8 @@
 package manifest
 
-import (
-	"bytes"
-	"encoding/json"
-	"strings"
-	"testing"
-	"unicode/utf8"
-)
+import "testing"
 
-// seeds are edge cases for the fast scanner.
+// seeds are edge cases of YAML.
 var seeds = []string{
 	"a: 1\nb: two\n", "a:\n  b:\n    c: [ ]\n    d: {}\n    e: []\n", "a:\n- b\n- c: d\n  e: f\n-\n- - g\n  - h\n",
 	"a: yes\nb: off\nc: on\nd: y\ne: True\nf: NULL\ng: ~\nh:\n", "a: 0123\nb: 1_000\nc: 0x1F\nd: 0o17\ne: 0b11\nf: -0\ng: +7\nh: 1e3\ni: 1.0\n",
@@ -24,49 +18,7 @@ var seeds = []string{
 	"\r!tag\tvalue", "--- ---   e: f\n", "--- %x\n", "--- ...\n", "items:\n-  \n ctems:\n c: d\n", "items:\n- # c\n  a: b\n",
 }
 
-// compareParsers fails the test if the fast scanner and the full parser read a document differently.
-func compareParsers(t *testing.T, text []byte) {
-	t.Helper()
-	var docs [][]byte
-	split(text, func(_ int, doc []byte) { docs = append(docs, doc) })
-	for _, doc := range docs {
-		scanner := fastScanner{src: doc}
-		done := scanner.document()
-		f := fullParser{text: doc}
-		p := f.document()
-		if p == nil && !f.empty && !json.Valid(f.out) {
-			t.Fatalf("the full parser made invalid JSON of %q: %s", doc, f.out)
-		}
-		if !done {
-			continue
-		}
-		if p != nil && strings.Contains(p.message, "the parser failed") {
-			continue // a known weakness of the library with comments
-		}
-		if p != nil {
-			t.Fatalf("%q: the scanner reads %s, the full parser reports %s", doc, scanner.out, p.message)
-		}
-		if !bytes.Equal(scanner.out, f.out) {
-			t.Fatalf("%q:\nscanner %s\nfull    %s", doc, scanner.out, f.out)
-		}
-		if len(scanner.head.items) != len(f.list) {
-			t.Fatalf("%q: the scanner sees %d items, the full parser %d", doc, len(scanner.head.items), len(f.list))
-		}
-		for i := range f.list {
-			if scanner.head.items[i] != f.list[i] {
-				t.Fatalf("%q: item %d is %+v for the scanner, %+v for the full parser", doc, i, scanner.head.items[i], f.list[i])
-			}
-		}
-	}
-}
-
-func TestParsersAgree(t *testing.T) {
-	for _, text := range seeds {
-		compareParsers(t, []byte(text))
-	}
-}
-
-func TestScannerReads(t *testing.T) {
+func TestBlockStyleBecomesJSON(t *testing.T) {
 	for text, want := range map[string]string{
 		"a: 1\nb: two\n": `{"a":1,"b":"two"}`,
 		"a:\n- b\n- c: d\n  e: f\n-\n- - g\n  - h\n":  `{"a":["b",{"c":"d","e":"f"},null,["g","h"]]}`,
@@ -76,24 +28,8 @@ func TestScannerReads(t *testing.T) {
 		"a: []\r\nb: {}\r\n\r\n# c\r\n":               `{"a":[],"b":{}}`,
 		"url: http://a/b#c\nk: “x” — y\n":             `{"url":"http://a/b#c","k":"“x” — y"}`,
 	} {
-		p := fastScanner{src: []byte(text)}
-		if !p.document() {
-			t.Errorf("%q: the scanner gives up", text)
-		} else if string(p.out) != want {
-			t.Errorf("%q: got %s, want %s", text, p.out, want)
+		if got := show(Documents("f", []byte(text))); got != "1 "+want+"\n" {
+			t.Errorf("%q: got %s, want %s", text, got, want)
 		}
 	}
-}
-
-// FuzzParsers checks that the scanner, where it does not give up, reads what the full parser reads.
-func FuzzParsers(f *testing.F) {
-	for _, text := range seeds {
-		f.Add([]byte(text))
-	}
-	f.Fuzz(func(t *testing.T, text []byte) {
-		if len(text) > 4096 || !utf8.Valid(text) {
-			return
-		}
-		compareParsers(t, text)
-	})
 }

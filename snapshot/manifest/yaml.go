@@ -9,29 +9,29 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 )
 
-// fullParser converts any YAML document to JSON, by way of the syntax tree of go.yaml.in/yaml.
-type fullParser struct {
+// yamlConverter converts a YAML document to JSON, by way of the syntax tree of go.yaml.in/yaml.
+type yamlConverter struct {
 	text           []byte
 	skipLineSearch bool   // set after many invalid documents, to skip the search in errorLine
 	out            []byte // the JSON
 	list           []item // the top-level "items"; nil if that is not a list
 	kind           span   // the value of the top-level "kind", in out
 	emissary       bool   // there is a top-level mapping "Kubernetes"
-	empty          bool   // nothing but null
 	depth          int
 	dialect        dialect
 	warnings       []problem
 	items          bool // the next sequence is the top-level "items"
 }
 
-// document converts the text. The result is in out and list.
-func (f *fullParser) document() *problem {
-	if len(f.text) > maxFullParse {
-		message := fmt.Sprintf("the document has %d bytes; the limit is %d unless it uses plain block style", len(f.text), maxFullParse)
+// document converts the text. The result is in out and list. out stays nil for an empty document.
+func (f *yamlConverter) document() *problem {
+	if len(f.text) > maxYAMLDocument {
+		message := fmt.Sprintf("the document has %d bytes; the limit for YAML is %d", len(f.text), maxYAMLDocument)
 		return &problem{code: TooBig, message: message, help: "split the document"}
 	}
 	if p := checkEntries(f.text); p != nil {
@@ -46,13 +46,12 @@ func (f *fullParser) document() *problem {
 		return f.syntax(err)
 	}
 	if root == nil || isNull(root) {
-		f.empty = true
 		return nil
 	}
 	if p := checkExpansion(root, len(f.text)); p != nil {
 		return p
 	}
-	f.out = make([]byte, 0, len(f.text))
+	f.out = make([]byte, 0, len(f.text)+len(f.text)/4) // JSON adds quotes
 	if p := f.node(root); p != nil {
 		// An unrendered {{ .Values.x }} is valid YAML: a mapping whose key is a mapping.
 		if at := templateLine(f.text); p.code == KeyNotString && at >= 0 {
@@ -89,7 +88,7 @@ func parse(text []byte) (root *yaml.Node, err error) {
 }
 
 // node appends the JSON of a node to out.
-func (f *fullParser) node(n *yaml.Node) *problem {
+func (f *yamlConverter) node(n *yaml.Node) *problem {
 	if n.Kind == yaml.MappingNode || n.Kind == yaml.SequenceNode {
 		f.depth++
 		if f.depth > MaxDepth {
@@ -112,7 +111,7 @@ func (f *fullParser) node(n *yaml.Node) *problem {
 	}
 }
 
-func (f *fullParser) sequence(n *yaml.Node) *problem {
+func (f *yamlConverter) sequence(n *yaml.Node) *problem {
 	items := f.items
 	f.items = false // not for nested sequences
 	if p := checkCollectionTag(n, "!!seq"); p != nil {
@@ -141,7 +140,7 @@ func (f *fullParser) sequence(n *yaml.Node) *problem {
 }
 
 // setItemOffsets converts the items' line numbers to offsets. Only in block style does an offset identify one item.
-func (f *fullParser) setItemOffsets(shared bool) {
+func (f *yamlConverter) setItemOffsets(shared bool) {
 	at, line := 0, 0
 	for i := range f.list {
 		for line < f.list[i].text && at < len(f.text) {
@@ -153,7 +152,7 @@ func (f *fullParser) setItemOffsets(shared bool) {
 	}
 }
 
-func (f *fullParser) mapping(n *yaml.Node) *problem {
+func (f *yamlConverter) mapping(n *yaml.Node) *problem {
 	if p := checkCollectionTag(n, "!!map"); p != nil {
 		return p
 	}
@@ -217,7 +216,7 @@ func unsupportedTag(n *yaml.Node) *problem {
 var taggedKinds = map[string]scalarKind{"!!null": kindNull, "!!bool": kindBool, "!!int": kindInt, "!!float": kindFloat}
 
 // scalar appends the JSON form of a scalar node to dst.
-func (f *fullParser) scalar(dst []byte, n *yaml.Node) ([]byte, scalarKind, *problem) {
+func (f *yamlConverter) scalar(dst []byte, n *yaml.Node) ([]byte, scalarKind, *problem) {
 	value, tag := n.Value, ""
 	switch {
 	case n.Style&yaml.TaggedStyle != 0:
@@ -248,7 +247,7 @@ func (f *fullParser) scalar(dst []byte, n *yaml.Node) ([]byte, scalarKind, *prob
 	case tag != "!!str" && tag != "!!timestamp":
 		return nil, 0, unsupportedTag(n)
 	}
-	if !isValidString(value) {
+	if !utf8.ValidString(value) { // after an escape such as "\ud800"
 		return nil, 0, &problem{code: Encoding, line: n.Line - 1, message: "the value is not valid UTF-8", help: "write the character itself"}
 	}
 	return appendString(dst, value), kindString, nil
