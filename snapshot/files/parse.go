@@ -54,6 +54,14 @@ var seed = maphash.MakeSeed()
 // sum is a checksum that is valid only within this process.
 func sum(data []byte) uint64 { return maphash.Bytes(seed, data) }
 
+// documentSum is the checksum of everything that a document's objects depend on.
+func documentSum(d *manifest.Document) uint64 {
+	if d.IsStandalone {
+		return sum(d.Text)
+	}
+	return sum(d.Text) + 3*sum(d.JSON)
+}
+
 // documentsByText indexes the documents of a file by the checksum of their text. It returns nil for a nil receiver.
 func (c *fileContent) documentsByText() map[uint64]*document {
 	if c == nil {
@@ -75,7 +83,7 @@ func (r *Reader) decode(docs []manifest.Document, known map[uint64]*document) []
 		d := &docs[i]
 		doc := document{line: d.Position.Line}
 		if d.Text != nil {
-			doc.sum = sum(d.Text) + 3*sum(d.JSON) // an item of a List also depends on text outside its own
+			doc.sum = documentSum(d)
 			if previous := known[doc.sum]; previous != nil {
 				documents[i] = previous.moved(doc.line - previous.line)
 				return

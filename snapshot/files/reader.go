@@ -79,7 +79,8 @@ func (r *Reader) read(name string, named bool, in io.Reader, before *fileContent
 func (r *Reader) decodeAll(c *fileContent, data []byte, before *fileContent) {
 	known := before.documentsByText()
 	var batches [][]document
-	manifest.Batches(c.name, data, func(docs []manifest.Document) { batches = append(batches, r.decode(docs, known)) })
+	isKnown := func(text []byte) bool { return known[sum(text)] != nil }
+	manifest.Batches(c.name, data, isKnown, func(docs []manifest.Document) { batches = append(batches, r.decode(docs, known)) })
 	c.documents = slices.Concat(batches...)
 	c.classify(data, before)
 }

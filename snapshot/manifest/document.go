@@ -44,6 +44,8 @@ type Document struct {
 	Position snapshot.Position
 	// Text is the document from the line of Position on, shared with the input; nil where several documents share a line.
 	Text []byte
+	// IsStandalone is set if JSON follows from Text alone. An item of a List also depends on the text around it.
+	IsStandalone bool
 	// Err is set if the document could not be read. It is an error diagnostic with a code and a position.
 	Err *snapshot.Diagnostic
 	// Warnings report values that were overridden by a merge key or a duplicate key.
@@ -55,8 +57,16 @@ type Document struct {
 func Documents(file string, data []byte) []Document { return documents(file, data, manifestDialect) }
 
 // Batches is like Documents, but passes the documents to each in batches. It reuses the memory of a batch after each has returned.
-func Batches(file string, data []byte, each func([]Document)) {
-	each(scan(file, data, manifestDialect, func(s *stream) {
+//
+// isKnown reports whether the caller has kept the result for the Text of a standalone document. Such a document is not parsed again,
+// and has neither JSON nor Warnings.
+func Batches(file string, data []byte, isKnown func(text []byte) bool, each func([]Document)) {
+	each(scan(file, data, manifestDialect, func(s *stream, line int, text []byte) {
+		if s.failures <= maxFailures && isKnown(text) {
+			s.addStandalone(line, text, nil)
+		} else {
+			s.document(line, text)
+		}
 		if len(s.docs) >= 1024 {
 			each(s.docs)
 			s.docs = s.docs[:0]
@@ -65,22 +75,18 @@ func Batches(file string, data []byte, each func([]Document)) {
 }
 
 func documents(file string, data []byte, d dialect) []Document {
-	return scan(file, data, d, func(*stream) {})
+	return scan(file, data, d, (*stream).document)
 }
 
-// scan reads a file and calls afterDocument after each YAML document. It returns the documents that afterDocument has not
-// removed from the stream.
-func scan(file string, data []byte, d dialect, afterDocument func(*stream)) []Document {
+// scan splits a file and calls read for each YAML document. It returns the documents that read has left in the stream.
+func scan(file string, data []byte, d dialect, read func(s *stream, line int, text []byte)) []Document {
 	if len(data) > MaxFile {
 		return []Document{failed(file, 0, data[:0], problem{code: TooBig,
 			message: fmt.Sprintf("the file has %d bytes; the limit is %d", len(data), MaxFile), help: "split the file"})}
 	}
 	data, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), data) // never fails: it replaces invalid UTF-16
 	s := stream{file: file, dialect: d, isUTF8: utf8.Valid(data), size: len(data)}
-	split(data, func(line int, text []byte) {
-		s.document(line, text)
-		afterDocument(&s)
-	})
+	split(data, func(line int, text []byte) { read(&s, line, text) })
 	return s.docs
 }
 
@@ -271,19 +277,19 @@ func (s *stream) object(line int, text, out []byte, head topLevelFields) {
 	case head.hasStrayItems(out):
 		s.fail(line, text, strayItems)
 	default:
-		s.add(text, Document{JSON: out, Position: snapshot.Position{File: s.file, Line: line}, Text: text})
+		s.addStandalone(line, text, out)
 	}
 }
 
-// add appends the document that was read from text. If docs is full, add estimates the capacity for the rest of the file
-// from the average document size so far.
-func (s *stream) add(text []byte, d Document) {
+// addStandalone adds an object that is not an item. If docs is full, it estimates the capacity for the rest of the file from the
+// average document size so far.
+func (s *stream) addStandalone(line int, text, out []byte) {
 	s.consumed += len(text)
 	if len(s.docs) == cap(s.docs) {
 		expected := len(s.docs) * max(0, s.size-s.consumed) / s.consumed
 		s.docs = slices.Grow(s.docs, min(expected, 3*len(s.docs))+8)
 	}
-	s.docs = append(s.docs, d)
+	s.docs = append(s.docs, Document{JSON: out, Position: snapshot.Position{File: s.file, Line: line}, Text: text, IsStandalone: true})
 }
 
 // fail adds a document that cannot be read. After maxFailures, it adds one last error about the rest of the file.
