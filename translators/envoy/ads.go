@@ -1,60 +1,40 @@
 package envoy
 
 import (
-	"bufio"
 	"io"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	bootstrapv3 "github.com/envoyproxy/go-control-plane/envoy/config/bootstrap/v3"
-	"google.golang.org/protobuf/reflect/protoreflect"
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
-	"github.com/chancery-gateway/chancery/translators/envoy/wirejson"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// maxInlineSize is the largest encoded message that is written on one line. It fits a typical route or cluster.
-const maxInlineSize = 512
-
-const writeBufferSize = 64 << 10
-
 // WriteADS writes ads.json: {"version": ..., "resources": {type URL: [resource, ...]}}, sorted by type URL and name. Each resource is
-// protobuf JSON with an "@type", indented by two spaces, with short messages on one line. It returns an error if w does, or if a
-// resource's type is not linked into the binary.
+// protobuf JSON with an "@type", indented by two spaces. It returns an error if w does, or if a resource's type is not linked into the
+// binary.
 func WriteADS(w io.Writer, set ir.ResourceSet, version string) error {
 	set = withoutUnusedSlots(new(guards.Credentials).Inline(guards.WithoutPasswordFiles(set)))
 	set = guards.WithAsyncFetch(set)
-	c := wirejson.Encoder{Options: wirejson.Options{Multiline: true, Depth: 3, Inline: maxInlineSize}}
-	out := bufio.NewWriterSize(w, writeBufferSize)
-	out.WriteString("{\n  \"version\": " + strconv.Quote(version) + ",\n  \"resources\": {")
-	for i, url := range wire.SortedKeys(set) {
-		if i > 0 {
-			out.WriteByte(',')
+	resources := map[string][]protoJSON{}
+	for url, list := range set {
+		resources[url] = make([]protoJSON, len(list))
+		for i, r := range list {
+			resources[url][i] = protoJSON{&anypb.Any{TypeUrl: r.Type, Value: r.Value}}
 		}
-		out.WriteString("\n    " + strconv.Quote(url) + ": [")
-		for j, r := range set[url] {
-			if j > 0 {
-				out.WriteByte(',')
-			}
-			out.WriteString("\n      ")
-			if err := c.WriteAny(out, r.Type, r.Value); err != nil {
-				return err
-			}
-		}
-		if len(set[url]) > 0 {
-			out.WriteString("\n    ")
-		}
-		out.WriteByte(']')
 	}
-	if len(set) > 0 {
-		out.WriteString("\n  ")
-	}
-	out.WriteString("}\n}\n")
-	return out.Flush()
+	return writeJSON(w, struct {
+		Version   string                 `json:"version"`
+		Resources map[string][]protoJSON `json:"resources"`
+	}{version, resources})
 }
 
 // withoutUnusedSlots returns a set that has each slot only where its listeners read it: in ECDS or in the route configuration.
@@ -85,19 +65,16 @@ func Version(set ir.ResourceSet) string {
 }
 
 // WriteBootstrap writes a bootstrap as protobuf JSON, indented by two spaces.
-func WriteBootstrap(w io.Writer, b *bootstrapv3.Bootstrap) error {
-	encoded, err := wire.Deterministic.Marshal(b)
-	if err != nil {
-		return err
-	}
-	return writeMessage(w, b.ProtoReflect().Descriptor(), encoded)
-}
+func WriteBootstrap(w io.Writer, b *bootstrapv3.Bootstrap) error { return writeJSON(w, protoJSON{b}) }
 
-func writeMessage(w io.Writer, d protoreflect.MessageDescriptor, wire []byte, rewrites ...wirejson.Rewrite) error {
-	c := wirejson.Encoder{Options: wirejson.Options{Multiline: true, Inline: maxInlineSize, Rewrites: rewrites}}
-	if err := c.WriteMessage(w, d, wire); err != nil {
-		return err
-	}
-	_, err := w.Write([]byte("\n"))
-	return err
+// protoJSON is a message in its protobuf JSON form.
+type protoJSON struct{ message proto.Message }
+
+// MarshalJSON implements json.Marshaler.
+func (p protoJSON) MarshalJSON() ([]byte, error) { return protojson.Marshal(p.message) }
+
+// writeJSON writes the same bytes in every build. It replaces the white space of protojson, which is unstable on purpose.
+func writeJSON(w io.Writer, value any) error {
+	encoder := jsontext.NewEncoder(w, jsontext.WithIndent("  "), jsontext.AllowDuplicateNames(true)) // protojson writes none, so skip the check
+	return json.MarshalEncode(encoder, value, json.Deterministic(true))
 }

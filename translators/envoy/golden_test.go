@@ -12,9 +12,9 @@ import (
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
-	"github.com/chancery-gateway/chancery/translators/envoy/wirejson"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -65,12 +65,11 @@ func marshalled(t *testing.T, m proto.Message) []byte {
 
 func golden(t *testing.T, name, url string, value []byte) {
 	t.Helper()
-	c := wirejson.Encoder{Options: wirejson.Options{Multiline: true}}
-	got, err := c.AppendAny(nil, url, value)
-	if err != nil {
+	var got bytes.Buffer
+	if err := writeJSON(&got, protoJSON{&anypb.Any{TypeUrl: url, Value: value}}); err != nil {
 		t.Fatal(err)
 	}
-	compareGolden(t, name, append(laterSlots.ReplaceAll(got, nil), '\n'))
+	compareGolden(t, name, laterSlots.ReplaceAll(got.Bytes(), nil))
 }
 
 // laterSlots matches a listener's slots other than the first of each pool.

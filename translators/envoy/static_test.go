@@ -9,11 +9,11 @@ import (
 	"testing"
 
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/filters"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
-	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -35,10 +35,10 @@ func TestWriteStaticNamesAMissingResource(t *testing.T) {
 
 func TestStaticListenerKeepsAFilterThatHasItsConfiguration(t *testing.T) {
 	t.Parallel()
-	filter := marshalled(t, build.DisabledFilter(filters.RouteResponseFilter, build.IdleFilter()))
-	got, err := appendStaticFilter(nil, filter, nil, "", func(string) bool { return true })
-	if err != nil || !bytes.Equal(wire.FieldValue(got), filter) {
-		t.Errorf("got %q and the error %v", got, err)
+	filter := build.DisabledFilter(filters.RouteResponseFilter, build.IdleFilter())
+	want := proto.Clone(filter)
+	if err := inlineFilter(filter, nil, ""); err != nil || !proto.Equal(filter, want) {
+		t.Errorf("got %v and the error %v", filter, err)
 	}
 }
 

@@ -52,7 +52,7 @@ func (configs sharedConfigs) partOf(r *ir.Resource, label string) (*ir.Resource,
 	if misdirected != nil {
 		addOtherLabels(misdirected, own, configs[r.Name].VirtualHosts)
 	}
-	value, err := wire.WithoutFields(r.Value, 0, wire.FieldVirtualHosts)
+	value, err := wire.WithoutFields(r.Value, wire.FieldVirtualHosts)
 	if err != nil {
 		return nil, err
 	}

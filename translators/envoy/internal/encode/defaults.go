@@ -21,7 +21,7 @@ func IsProbe(r *ir.Route) bool {
 // UnderDefaults converts the encoding of a forwarding route for a virtual host with defaults.
 func UnderDefaults(r *ir.Route, route []byte) []byte {
 	without := func(message []byte, fields ...protowire.Number) []byte {
-		message, _ = wire.WithoutFields(message, 0, fields...) // the back end has encoded it
+		message, _ = wire.WithoutFields(message, fields...) // the back end has encoded it
 		return message
 	}
 	switch {

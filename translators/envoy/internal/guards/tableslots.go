@@ -34,7 +34,7 @@ func EditTableSlots(config *ir.Resource, edit func(id SlotID, setting *anypb.Any
 		return config
 	}
 	// The back end has encoded the resource, so it can be decoded.
-	head, _ := wire.WithoutFields(config.Value, 0, wire.FieldVirtualHosts)
+	head, _ := wire.WithoutFields(config.Value, wire.FieldVirtualHosts)
 	m := &routev3.RouteConfiguration{}
 	_ = proto.Unmarshal(head, m)
 	settings := map[string]*anypb.Any{}
@@ -45,7 +45,7 @@ func EditTableSlots(config *ir.Resource, edit func(id SlotID, setting *anypb.Any
 		}
 	}
 	out := *config
-	out.Value, _ = wire.WithoutFields(config.Value, 0, fieldConfigFilterConfig)
+	out.Value, _ = wire.WithoutFields(config.Value, fieldConfigFilterConfig)
 	out.Value = append(out.Value, encodeSettings(fieldConfigFilterConfig, settings)...)
 	out.Version = wire.Version(wire.Hash(out.Value))
 	return &out

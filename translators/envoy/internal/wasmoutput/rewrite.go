@@ -10,12 +10,13 @@ import (
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	"github.com/go-json-experiment/json/jsontext"
+	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
-	"github.com/chancery-gateway/chancery/translators/envoy/wirejson"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -34,8 +35,16 @@ func Text(r *ir.Resource) ([]byte, error) {
 	if empty == nil {
 		return nil, fmt.Errorf("resources of type %s are not shown", r.Type)
 	}
-	var e wirejson.Encoder
-	return e.AppendMessage(make([]byte, 0, 4*len(r.Value)), empty().ProtoReflect().Descriptor(), guards.WithoutTableSlots(r).Value)
+	m := empty()
+	if err := proto.Unmarshal(guards.WithoutTableSlots(r).Value, m); err != nil {
+		return nil, err
+	}
+	text, err := protojson.Marshal(m)
+	if err != nil {
+		return nil, err
+	}
+	// protojson's white space differs between builds on purpose. Its names are unique, so they need no check.
+	return jsontext.AppendFormat(nil, text, jsontext.AllowDuplicateNames(true))
 }
 
 // Parse builds a resource from protobuf JSON, and takes its name from the message. It returns an error for unknown fields. If the

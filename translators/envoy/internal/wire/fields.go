@@ -51,9 +51,9 @@ func ReplaceFields(message []byte, field protowire.Number, replace func([]byte) 
 // FieldOverhead is the capacity to reserve for a field's tag and length.
 const FieldOverhead = 8
 
-// WithoutFields returns a copy of an encoded message without the numbered fields. more is the extra capacity to reserve.
-func WithoutFields(wire []byte, more int, numbers ...protowire.Number) ([]byte, error) {
-	out := make([]byte, 0, len(wire)+more)
+// WithoutFields returns a copy of an encoded message without the numbered fields.
+func WithoutFields(wire []byte, numbers ...protowire.Number) ([]byte, error) {
+	out := make([]byte, 0, len(wire))
 	for len(wire) > 0 {
 		number, _, n := protowire.ConsumeField(wire)
 		if n < 0 {

@@ -14,7 +14,7 @@ func TestTruncatedFieldHasNoValueAndIsAnError(t *testing.T) {
 			if got := FieldValue(field); got != nil {
 				t.Errorf("FieldValue: got %q", got)
 			}
-			if _, err := WithoutFields(field, 0, 2); !errors.Is(err, io.ErrUnexpectedEOF) {
+			if _, err := WithoutFields(field, 2); !errors.Is(err, io.ErrUnexpectedEOF) {
 				t.Errorf("WithoutFields: got the error %v", err)
 			}
 		})
