@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/wasmroutes"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -70,15 +71,12 @@ func (n *resourceCache) units(p *ir.Program, set ir.ResourceSet, read readSet) [
 			h.add(hashText(r.Value))
 			return r.Origins
 		})
-		out = append(out, cachedUnit[*ir.Resource]{cache: m, unit: wasm.Unit{Key: key, Tenant: m.tenant, Hash: m.hash, Divide: resourceDivider(p, members), Items: func() []abi.Item {
-			var items []abi.Item
-			for _, r := range members {
-				if text, err := envoy.Text(r); err == nil {
-					items = append(items, abi.Item{Kind: resourceKind(r.Type), Name: r.Name, Value: text})
-				}
-			}
-			return items
-		}}})
+		if m.items == nil {
+			m.items = sync.OnceValue(func() []abi.Item { return resourceItems(members) })
+		}
+		items := func() []abi.Item { return slices.Clone(m.items()) } // Callers sort them.
+		unit := wasm.Unit{Key: key, Tenant: m.tenant, Hash: m.hash, Divide: resourceDivider(p, members), Items: items}
+		out = append(out, cachedUnit[*ir.Resource]{cache: m, unit: unit})
 		out[len(out)-1].unit.Origins = func() wasm.Origins { return m.regoOrigins.of(p, members) }
 	}
 	for _, url := range resourceTypes {
@@ -97,6 +95,16 @@ func (n *resourceCache) units(p *ir.Program, set ir.ResourceSet, read readSet) [
 	}
 	n.caches.sweep()
 	return out
+}
+
+// resourceItems returns the resources as translators receive them.
+func resourceItems(resources []*ir.Resource) (items []abi.Item) {
+	for _, r := range resources {
+		if text, err := envoy.Text(r); err == nil {
+			items = append(items, abi.Item{Kind: resourceKind(r.Type), Name: r.Name, Value: text})
+		}
+	}
+	return items
 }
 
 func resourceKind(url string) string { return kindPrefixXDS + strings.TrimPrefix(url, typePrefix) }
@@ -120,7 +128,9 @@ func (r *run) Emit(_ *snapshot.Snapshot, set ir.ResourceSet) (ir.ResourceSet, []
 	}
 	input := n.split(set, r.UsesOnlyHeads())
 	units := n.units(r.inputs.program, input, read)
-	found := phase[*ir.Resource]{name: abi.XDS, decode: decodeResources, closed: closedResources}.run(r, r.inputs.program, units)
+	xds := phase[*ir.Resource]{name: abi.XDS, decode: r.modules.parsed.decodeResources, closed: closedResources}
+	found := xds.run(r, r.inputs.program, units)
+	r.modules.parsed.clear()
 	found = append(found, r.writesBeyondGrants(units)...)
 	r.emitted = units
 	n.advanceHosts(units)
@@ -141,26 +151,28 @@ func (r *run) Emit(_ *snapshot.Snapshot, set ir.ResourceSet) (ir.ResourceSet, []
 }
 
 // decodeResources decodes the resources of an outcome. Unchanged resources keep their pointers.
-func decodeResources(m *unitCache[*ir.Resource], key string, o *wasm.Outcome) {
+func (p *parsedResources) decodeResources(m *unitCache[*ir.Resource], key string, o *wasm.Outcome) {
 	originals := map[string]*ir.Resource{}
 	for _, r := range m.members {
 		originals[resourceKind(r.Type)+"\x00"+r.Name] = r
+	}
+	originalTexts := map[string][]byte{}
+	for _, i := range m.items() {
+		originalTexts[i.Kind+"\x00"+i.Name] = i.Value
 	}
 	last := m.result
 	m.result, m.writes, m.diagnostics = []*ir.Resource{}, nil, nil
 	for _, i := range o.Items {
 		original := originals[i.Kind+"\x00"+i.Name]
-		if original != nil {
-			if text, err := envoy.Text(original); err == nil && bytes.Equal(text, i.Value) {
-				m.result = append(m.result, original)
-				continue
-			}
+		if text, found := originalTexts[i.Kind+"\x00"+i.Name]; found && bytes.Equal(text, i.Value) {
+			m.result = append(m.result, original)
+			continue
 		}
 		origins := m.origins
 		if original != nil {
 			origins = original.Origins
 		}
-		parsed, err := envoy.Parse(typePrefix+strings.TrimPrefix(i.Kind, kindPrefixXDS), i.Value, origins)
+		parsed, err := p.parse(i, origins)
 		if err != nil {
 			m.diagnostics = append(m.diagnostics, invalidResource(i, err, original)...)
 			if original != nil {

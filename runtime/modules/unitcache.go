@@ -20,6 +20,8 @@ type unitCache[T comparable] struct {
 	tenant  string
 	origins []snapshot.Ref
 	seen    bool
+	// items returns the members as JSON, which it encodes only once. It is set in phase xds.
+	items func() []abi.Item
 	// regoOrigins is filled once a Rego translator receives the unit.
 	regoOrigins originCache
 	// failedClosed is set if a required module failed on a member. Such members never fall back to the unchanged resource.

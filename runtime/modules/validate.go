@@ -14,8 +14,8 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/abi"
 )
 
-// validate implements wasm.Config.Validate. Changed items must decode, and must not cause new errors in the Envoy back end.
-func validate(_ context.Context, p abi.Phase, u *wasm.Unit, items []abi.Item) error {
+// validateItems implements wasm.Config.Validate. Changed items must decode, and must not cause new errors in the Envoy back end.
+func (m *Modules) validateItems(_ context.Context, p abi.Phase, u *wasm.Unit, items []abi.Item) error {
 	if p == abi.Attach {
 		return nil // package wasmroutes validates, because it needs the snapshot
 	}
@@ -41,7 +41,7 @@ func validate(_ context.Context, p abi.Phase, u *wasm.Unit, items []abi.Item) er
 			}
 		default:
 			var r *ir.Resource
-			if r, err = envoy.Parse(typePrefix+strings.TrimPrefix(i.Kind, kindPrefixXDS), i.Value, nil); err == nil && r.Name != i.Name {
+			if r, err = m.parsed.parse(i, nil); err == nil && r.Name != i.Name {
 				err = fmt.Errorf("its name is %q", r.Name)
 			}
 		}
