@@ -96,7 +96,7 @@ func appendStrings(b []byte, name string, values map[string]string) []byte {
 	b = append(b, '"')
 	b = append(b, name...)
 	b = append(b, `":{`...)
-	for i, key := range sortedKeys(values) {
+	for i, key := range slices.Sorted(maps.Keys(values)) {
 		if i > 0 {
 			b = append(b, ',')
 		}
@@ -120,16 +120,6 @@ func appendSecret(b []byte, s *snapshot.Secret) []byte {
 		b = append(b, s.Data[key]...)
 	}
 	return b
-}
-
-// sortedKeys returns the keys in order.
-func sortedKeys(m map[string]string) []string {
-	keys := make([]string, 0, len(m))
-	for key := range m {
-		keys = append(keys, key)
-	}
-	slices.Sort(keys)
-	return keys
 }
 
 // hash returns xxHash of the text under two seeds.

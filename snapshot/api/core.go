@@ -2,6 +2,7 @@ package api
 
 import (
 	"encoding/base64"
+	"maps"
 	"slices"
 	"strconv"
 
@@ -100,7 +101,7 @@ func decodeSecret(r *reader) any {
 	r.readMember("data", &data)
 	r.readMember("stringData", &text)
 	s.Data = make(map[string][]byte, len(data)+len(text))
-	for _, key := range sortedKeys(data) {
+	for _, key := range slices.Sorted(maps.Keys(data)) {
 		value, err := base64.StdEncoding.DecodeString(data[key])
 		if err != nil {
 			r.fail(codeData, fieldpath.Member("data", key), "the value is not base64", "encode it, or put the plain value in stringData")

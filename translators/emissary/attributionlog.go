@@ -1,6 +1,7 @@
 package emissary
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -37,7 +38,7 @@ func (r *reader) addedLogFields(key string, reserved []string) map[string]string
 		return nil
 	}
 	fields := map[string]string{}
-	for _, name := range sortedKeys(object.values) {
+	for _, name := range slices.Sorted(maps.Keys(object.values)) {
 		format := ""
 		object.text(name, &format)
 		switch err := httptext.CheckFormat(format); {

@@ -2,6 +2,7 @@ package emissary
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"reflect"
 	"slices"
@@ -197,7 +198,7 @@ func (l *translation) httpAuthSettings(out *ir.ExtAuthz, spec *api.AuthServiceSp
 	if p := spec.PathPrefix; p != "" && (!strings.HasPrefix(p, "/") || httptext.CheckHeaderText(p) != nil) {
 		l.fail(codeServiceValue, "spec.path_prefix", fmt.Sprintf("%q is not a valid path", p), "start the path with \"/\"")
 	}
-	for _, name := range sortedKeys(spec.AddAuthHeaders) {
+	for _, name := range slices.Sorted(maps.Keys(spec.AddAuthHeaders)) {
 		at, value := "spec.add_auth_headers["+name+"]", spec.AddAuthHeaders[name]
 		if err := httptext.CheckHeaderName(name); err != nil {
 			l.fail(codeServiceValue, at, err.Error(), "")

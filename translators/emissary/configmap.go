@@ -2,6 +2,7 @@ package emissary
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -107,9 +108,9 @@ func (r defaultsReader) section(key string, read func(defaultsReader)) {
 }
 
 func (r defaultsReader) rejectUnknownFields() {
-	for _, key := range sortedKeys(r.values) {
+	for _, key := range slices.Sorted(maps.Keys(r.values)) {
 		if !r.seen[key] {
-			r.invalid(key, "unknown field \""+key+"\"", decoder.UnknownFieldHelp(key, sortedKeys(r.seen)))
+			r.invalid(key, "unknown field \""+key+"\"", decoder.UnknownFieldHelp(key, slices.Sorted(maps.Keys(r.seen))))
 		}
 	}
 }
@@ -303,7 +304,7 @@ func (l *translation) authorityOf(server service) string {
 
 // isValid reports whether all fields of a mapping that has been read are known and valid.
 func (r defaultsReader) isValid() bool {
-	return !slices.ContainsFunc(sortedKeys(r.values), func(key string) bool { return !r.seen[key] || r.rejected(key) })
+	return !slices.ContainsFunc(slices.Sorted(maps.Keys(r.values)), func(key string) bool { return !r.seen[key] || r.rejected(key) })
 }
 
 // addService also takes an unusable service, so that an object in a team's namespace does not take its place.

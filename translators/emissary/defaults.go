@@ -11,8 +11,6 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
-
 // defaults reads the tree of defaults: defaults.httpmapping.<key>, else defaults.<key>.
 func (r *reader) defaults() {
 	tree := r.object("defaults")
@@ -228,7 +226,7 @@ func (r *reader) bootstrap() {
 	if flags == nil {
 		return
 	}
-	for _, key := range sortedKeys(flags.values) {
+	for _, key := range slices.Sorted(maps.Keys(flags.values)) {
 		v := flags.values[key]
 		if !validRuntimeValue(v) {
 			flags.invalid(key, formatValue(v)+" is not a valid runtime value", "use a boolean, a number, a string or a fractional percentage")

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"regexp"
 	"slices"
@@ -102,7 +103,7 @@ func isExpansion(d snapshot.Diagnostic) bool { return d.Code == codeExpanded }
 func (x *expansion) walk(path string, value any) any {
 	switch v := value.(type) {
 	case map[string]any:
-		for _, key := range sortedKeys(v) {
+		for _, key := range slices.Sorted(maps.Keys(v)) {
 			if key != "ambassador_id" {
 				v[key] = x.walk(path+"."+key, v[key])
 			}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 
@@ -59,7 +60,7 @@ func (l *translation) errorResponse(o api.ErrorResponseOverride) (ir.ErrorRespon
 		return rule, errors.New("only platform namespaces may serve a file with text_format_source")
 	}
 	err := cmp.Or(httptext.CheckHeaderText(rule.ContentType), httptext.CheckPrivateFormat(rule.Text))
-	for _, key := range sortedKeys(rule.JSON) {
+	for _, key := range slices.Sorted(maps.Keys(rule.JSON)) {
 		err = cmp.Or(err, httptext.CheckPrivateFormat(rule.JSON[key]))
 	}
 	return rule, err

@@ -1,6 +1,7 @@
 package emissary
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -42,7 +43,7 @@ func (r *reader) failClosed() {
 	if value, present := r.values["ip_allow"]; present && value == nil {
 		r.denyAll("ip_allow", "the list is empty", "add an address range, or remove the key")
 	}
-	for _, key := range sortedKeys(r.values) {
+	for _, key := range slices.Sorted(maps.Keys(r.values)) {
 		if !r.seen[key] && addressGuard(key) != "" {
 			r.denyAll(key, "the address restriction is misspelled", "rename the key to ip_allow or ip_deny")
 		}

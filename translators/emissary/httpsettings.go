@@ -158,7 +158,7 @@ func (r *reader) logFields() (map[string]string, map[string]any) {
 		return fields, nil
 	}
 	fields, nested := map[string]string{}, maps.Clone(object.values)
-	for _, key := range sortedKeys(object.values) {
+	for _, key := range slices.Sorted(maps.Keys(object.values)) {
 		if err := checkFormats(object.values[key]); err != nil {
 			object.invalid(key, err.Error(), "")
 			return accessLogFields, nil

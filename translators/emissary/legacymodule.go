@@ -3,6 +3,7 @@ package emissary
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -114,7 +115,7 @@ func readTLSModule(o *snapshot.Object, config map[string]any) *tlsModule {
 		m.diagnostics = append(m.diagnostics, r.l.out.Diagnostics...)
 		return !hasErrors(r.l.out.Diagnostics)
 	}
-	for _, name := range sortedKeys(config) {
+	for _, name := range slices.Sorted(maps.Keys(config)) {
 		if name != "client" && name != "enabled" && !readBlock(name, func(r *reader) { m.readContext(name, r) }) {
 			m.contexts[name] = nil
 		}
@@ -181,7 +182,7 @@ func (l *translation) checkTLSModule() {
 	if len(m.contexts) == 0 {
 		l.warn(codeModuleIgnored, "spec.config", "has no effect: no block is enabled", "")
 	}
-	for _, name := range sortedKeys(m.contexts) {
+	for _, name := range slices.Sorted(maps.Keys(m.contexts)) {
 		if o, spec, err := m.context(name); err == nil {
 			block := l.dryRun(o)
 			block.tlsContext(spec)

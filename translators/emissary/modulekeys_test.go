@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -61,7 +63,7 @@ func moduleKeysPage() string {
 	}
 	page.WriteString("\n## Keys without effect\n\nThese keys get a warning. A `tls` that requires client certificates also " +
 		"[rejects every request](emissary.md#invalid-guards-fail-closed).\n\n| Key | Note |\n|---|---|\n")
-	for _, key := range sortedKeys(noEffect) {
+	for _, key := range slices.Sorted(maps.Keys(noEffect)) {
 		fmt.Fprintf(&page, "| `%s` | Ignored, %s. |\n", key, cmp.Or(noEffect[key], "because Chancery does not implement it"))
 	}
 	return page.String()

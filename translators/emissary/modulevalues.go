@@ -2,6 +2,8 @@ package emissary
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -93,7 +95,7 @@ func checkFormats(value any) (err error) {
 			err = cmp.Or(err, checkFormats(item))
 		}
 	case map[string]any:
-		for _, key := range sortedKeys(v) {
+		for _, key := range slices.Sorted(maps.Keys(v)) {
 			err = cmp.Or(err, checkFormats(v[key]))
 		}
 	}

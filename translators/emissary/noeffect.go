@@ -3,6 +3,7 @@ package emissary
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -136,7 +137,7 @@ func (r *reader) ineffectiveKeys() {
 
 // ineffectiveDefaultLabels is separate from ineffectiveKeys because it depends on another object, and the parsed keys are cached.
 func (l *translation) ineffectiveDefaultLabels() {
-	for _, domain := range sortedKeys(l.set.labels) {
+	for _, domain := range slices.Sorted(maps.Keys(l.set.labels)) {
 		if o := l.f.activeObject(l.v, api.KindRateLimitService); o == nil || l.rateLimitDomain(o.Spec.(*api.RateLimitServiceSpec)) != domain {
 			l.warn(codeModuleNoEffect, "spec.config.default_labels."+domain, "has no effect without a RateLimitService for this domain", "")
 		}

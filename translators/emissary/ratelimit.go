@@ -3,6 +3,7 @@ package emissary
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 
@@ -102,13 +103,13 @@ func (l *translation) routeLabels(r *ir.Route, spec *api.MappingSpec) string {
 			add("", nil)
 		}
 	} else {
-		for _, other := range sortedKeys(spec.Labels) {
+		for _, other := range slices.Sorted(maps.Keys(spec.Labels)) {
 			if other != domain {
 				l.warn(codeMappingLabels, "spec.labels["+other+"]", "has no effect: the RateLimitService uses domain \""+domain+"\"", "")
 			}
 		}
 		for i, group := range spec.Labels[domain] {
-			for _, name := range sortedKeys(group) {
+			for _, name := range slices.Sorted(maps.Keys(group)) {
 				add(fmt.Sprintf("spec.labels[%s][%d].%s", domain, i, name), group[name])
 			}
 		}
@@ -162,7 +163,7 @@ func (r *reader) labels() {
 	if domains == nil {
 		return
 	}
-	for _, domain := range sortedKeys(domains.values) {
+	for _, domain := range slices.Sorted(maps.Keys(domains.values)) {
 		d := domains.object(domain)
 		if d == nil {
 			continue

@@ -3,7 +3,9 @@ package emissary
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -163,7 +165,7 @@ func (r *reader) validate(key string, check func(l *translation, path string)) b
 
 // warnUnknownKeys warns about every key of a nested object that has not been read.
 func (r *reader) warnUnknownKeys() {
-	for _, key := range sortedKeys(r.values) {
+	for _, key := range slices.Sorted(maps.Keys(r.values)) {
 		if !r.seen[key] {
 			r.l.warn(codeModuleUnknown, r.path+"."+key, "unknown key \""+key+"\"", "")
 		}

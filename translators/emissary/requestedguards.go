@@ -1,6 +1,8 @@
 package emissary
 
 import (
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -32,7 +34,7 @@ func RequestedGuards(o *snapshot.Object) (out []Guard) {
 	case !readable:
 		return []Guard{GuardAllowList}
 	}
-	for _, key := range sortedKeys(spec.Config) {
+	for _, key := range slices.Sorted(maps.Keys(spec.Config)) {
 		list, isList := spec.Config[key].([]any)
 		empty := spec.Config[key] == nil || isList && len(list) == 0
 		if guard := addressGuard(key); guard == GuardAllowList || guard == GuardDenyList && !empty {

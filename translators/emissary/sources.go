@@ -2,6 +2,7 @@ package emissary
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 
@@ -127,7 +128,7 @@ func (s *settings) recordSources(module map[string]any) {
 	for _, operation := range []string{"add", "set"} {
 		add(s.linkerd, "requestHeaders."+operation+"."+linkerdHeader, "add_linkerd_headers", func(r inheritor) bool { return !r.linkerd })
 	}
-	for _, domain := range sortedKeys(s.labels) {
+	for _, domain := range slices.Sorted(maps.Keys(s.labels)) {
 		for i := range s.labels[domain] {
 			key := fmt.Sprintf("default_labels.%s.defaults[%d]", domain, i)
 			add(true, ir.DefaultLabelField(i), key, func(r inheritor) bool { return r.labelDomain == domain })

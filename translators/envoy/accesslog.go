@@ -1,6 +1,9 @@
 package envoy
 
 import (
+	"maps"
+	"slices"
+
 	accesslogv3 "github.com/envoyproxy/go-control-plane/envoy/config/accesslog/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	filev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/access_loggers/file/v3"
@@ -10,7 +13,6 @@ import (
 
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
-	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -81,7 +83,7 @@ func fileLog(l *ir.AccessLog, f *checks.Errors) *filev3.FileAccessLog {
 	out := &filev3.FileAccessLog{Path: l.Path}
 	switch {
 	case len(l.JSON)+len(l.NestedJSON) > 0:
-		for _, k := range wire.SortedKeys(l.JSON) {
+		for _, k := range slices.Sorted(maps.Keys(l.JSON)) {
 			checks.Format("access_log.log_format.json_format."+k, l.JSON[k], f)
 		}
 		fields, err := structpb.NewStruct(l.NestedJSON)

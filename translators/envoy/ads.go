@@ -54,7 +54,7 @@ func withoutUnusedSlots(set ir.ResourceSet) ir.ResourceSet {
 // Version is the version of a whole set: a hash of the types, names and versions of its resources.
 func Version(set ir.ResourceSet) string {
 	hash := wire.NewHashCombiner()
-	for _, url := range wire.SortedKeys(set) {
+	for _, url := range slices.Sorted(maps.Keys(set)) {
 		hash.Add(wire.Hash([]byte(url)))
 		for _, r := range set[url] {
 			hash.Add(wire.Hash([]byte(r.Name)))

@@ -1,6 +1,7 @@
 package envoy
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -9,7 +10,6 @@ import (
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
-	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/internal/irname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -52,7 +52,7 @@ func TestAttributionLogFieldsAreReserved(t *testing.T) {
 		t.Fatal(err)
 	}
 	delete(file.GetLogFormat().GetJsonFormat().Fields, irname.GRPCStatusField) // A user's field replaces it.
-	if got := wire.SortedKeys(file.GetLogFormat().GetJsonFormat().Fields); !slices.Equal(got, irname.AttributionLogFields) {
+	if got := slices.Sorted(maps.Keys(file.GetLogFormat().GetJsonFormat().Fields)); !slices.Equal(got, irname.AttributionLogFields) {
 		t.Errorf("irname.AttributionLogFields must be %q", got)
 	}
 }

@@ -20,7 +20,6 @@ import (
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/filters"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
-	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/internal/irname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -131,7 +130,7 @@ func attributeRequests(m *hcmv3.HttpConnectionManager, s *ir.HTTPSettings, rejec
 		attributes[logKeys[key]] = format
 	}
 	tags := slices.DeleteFunc(m.Tracing.CustomTags, func(t *tagv3.CustomTag) bool { return isAttribute(t, attributes) })
-	for _, name := range wire.SortedKeys(attributes) {
+	for _, name := range slices.Sorted(maps.Keys(attributes)) {
 		tags = append(tags, &tagv3.CustomTag{Tag: spanPrefix + name, Type: &tagv3.CustomTag_Value{Value: attributes[name]}})
 	}
 	m.Tracing.CustomTags = tags
@@ -156,7 +155,7 @@ func rejectionExpression(list []*ir.Filter) string {
 	gatewayGuard := func(filter, guard string, origins []ir.Origin) {
 		fields := rejections{}.add("", guard, origins).fields()
 		var entries []string
-		for _, key := range wire.SortedKeys(fields) {
+		for _, key := range slices.Sorted(maps.Keys(fields)) {
 			entries = append(entries, guards.CELString(key)+": "+guards.CELString(fields[key]))
 		}
 		fmt.Fprintf(&b, "%s ? {%s} : ", guards.CELRepliedBy(filter), strings.Join(entries, ", "))

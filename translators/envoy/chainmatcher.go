@@ -2,6 +2,7 @@ package envoy
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -62,7 +63,7 @@ func chainMatcher(selected map[matchKey]string, quic bool) *xdsmatcherv3.Matcher
 		result = build.Nested(build.ExactMatch(input(&inputsv3.TransportProtocolInput{}), byTransport, result))
 	}
 	if len(bySuffix) > 0 {
-		result = suffixTree{serverName, bySuffix}.match(wire.SortedKeys(bySuffix), "", result, maxSuffixDepth)
+		result = suffixTree{serverName, bySuffix}.match(slices.Sorted(maps.Keys(bySuffix)), "", result, maxSuffixDepth)
 	}
 	if len(byName) > 0 {
 		result = build.Nested(build.ExactMatch(serverName, byName, result))
@@ -97,7 +98,7 @@ func (t suffixTree) match(suffixes []string, common string, otherwise *xdsmatche
 		longer := suffix[len(suffix)-len(common)-size:]
 		groups[longer] = append(groups[longer], suffix)
 	}
-	keys := wire.SortedKeys(groups)
+	keys := slices.Sorted(maps.Keys(groups))
 	if len(keys) == 1 {
 		return t.match(suffixes, keys[0], otherwise, depth)
 	}

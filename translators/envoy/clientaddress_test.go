@@ -1,10 +1,11 @@
 package envoy
 
 import (
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 
-	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -17,7 +18,7 @@ func TestForwardedAddressesInOtherForms(t *testing.T) {
 		"last.test":   {TrustedHops: 1, Settings: &ir.HTTPSettings{}},
 	}
 	onBothEnvoys(t, func(t *testing.T, binary, version string) {
-		prog := withServerNames(featureProgram(featureRoute(t, "deny", deny)), wire.SortedKeys(chains)...)
+		prog := withServerNames(featureProgram(featureRoute(t, "deny", deny)), slices.Sorted(maps.Keys(chains))...)
 		for _, c := range prog.Listeners[0].Chains {
 			settings := chains[c.Match.ServerNames[0]]
 			settings.StatPrefix, settings.RouteConfig = c.HTTP.StatPrefix, c.HTTP.RouteConfig

@@ -1,6 +1,7 @@
 package envoy
 
 import (
+	"maps"
 	"net/netip"
 	"slices"
 
@@ -40,7 +41,7 @@ func endpointMessage(s *ir.EndpointSet, f *checks.Errors) *endpointv3.ClusterLoa
 		group.LbEndpoints = append(group.LbEndpoints, endpoint)
 	}
 	out := &endpointv3.ClusterLoadAssignment{ClusterName: s.Name}
-	for _, z := range wire.SortedKeys(byZone) {
+	for _, z := range slices.Sorted(maps.Keys(byZone)) {
 		out.Endpoints = append(out.Endpoints, byZone[z])
 	}
 	return out

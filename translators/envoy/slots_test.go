@@ -25,7 +25,6 @@ import (
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/filters"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
-	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -67,7 +66,7 @@ func TestGuardsDoNotDependOnEarlierEdits(t *testing.T) {
 			routes[tenant] = tenantRoute(t, tenant, tenant, limitGuard(step%7+1)+","+strings.Replace(jwtGuard, `"a"`, fmt.Sprintf(`"%d"`, step%9), 1))
 			delete(routes, fmt.Sprint("tenant-", random.IntN(150)))
 			var list []*ir.Route
-			for _, name := range wire.SortedKeys(routes) {
+			for _, name := range slices.Sorted(maps.Keys(routes)) {
 				list = append(list, routes[name])
 			}
 			warm := clean(t, e.Emit(featureProgram(list...))).Resources

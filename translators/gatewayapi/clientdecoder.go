@@ -103,7 +103,7 @@ func (c *clientSettings) read(from *snapshot.ConfigMap, gateway *snapshot.Object
 // decode applies one mapping to c. previous is the same mapping in a draft's previous version.
 func (d *clientDecoder) decode(c *clientSettings, scope settingScope, path string, values, previous settingValues) {
 	// In this order, proxyProtocol takes precedence over http3, and minTLSVersion over maxTLSVersion.
-	names := sortedKeys(values)
+	names := slices.Sorted(maps.Keys(values))
 	slices.Reverse(names)
 	known := len(c.written)
 	// Some values are valid only after others, such as trustedProxies after the "trustedHops: 0" of a port.
@@ -155,7 +155,7 @@ func closestSetting(name string) (closest string) {
 		return "clientValidation"
 	}
 	best := len(name)/4 + 1
-	for _, known := range sortedKeys(declaredFields) {
+	for _, known := range slices.Sorted(maps.Keys(declaredFields)) {
 		if distance := levenshtein.ComputeDistance(strings.ToLower(name), strings.ToLower(known)); distance < best {
 			closest, best = known, distance
 		}
@@ -195,12 +195,12 @@ func (d *clientDecoder) failUnknown(c *clientSettings) {
 
 // failMisplaced handles the top-level settings that are indented below ports or listeners. A draft takes their values.
 func (d *clientDecoder) failMisplaced(c *clientSettings, entries settingValues, scope settingScope) {
-	for _, key := range sortedKeys(entries) {
+	for _, key := range slices.Sorted(maps.Keys(entries)) {
 		values, place := entries.child(key), scope
 		if values == nil { // as in "ports: {trustedHops: 1}"
 			values, place = settingValues{key: entries[key]}, 0
 		}
-		for _, name := range sortedKeys(values) {
+		for _, name := range slices.Sorted(maps.Keys(values)) {
 			if scopes := declaredFields[name].scopes; scopes&inGateway == 0 || scopes&place != 0 {
 				continue
 			}
@@ -226,11 +226,11 @@ func (d *clientDecoder) decodeEntry(c *clientSettings, scope settingScope, path 
 func (d *clientDecoder) decodePorts(c *clientSettings, entries, previous settingValues) map[gw.PortNumber]*clientSettings {
 	byPort := map[gw.PortNumber]*clientSettings{}
 	var unapplied []string
-	for _, key := range sortedKeys(entries) {
+	for _, key := range slices.Sorted(maps.Keys(entries)) {
 		port, err := d.parsePort(key)
 		if err != nil {
 			d.errors = append(d.errors, settingError{path: ".ports." + key, message: err.Error()})
-			unapplied = append(unapplied, sortedKeys(entries.child(key))...)
+			unapplied = append(unapplied, slices.Sorted(maps.Keys(entries.child(key)))...)
 			continue
 		}
 		byPort[port] = new(*c)
@@ -265,13 +265,13 @@ func (d *clientDecoder) decodeListeners(c *clientSettings, entries, previous set
 	// A Wasm module reports a policy's wrong target by itself.
 	failsClosed := !d.isDraft && c.translated == nil
 	var unapplied []string
-	for _, name := range sortedKeys(entries) {
+	for _, name := range slices.Sorted(maps.Keys(entries)) {
 		i := slices.IndexFunc(gateway.Listeners, func(l gw.Listener) bool { return string(l.Name) == name })
 		if i < 0 || gateway.Listeners[i].Protocol != gw.HTTPSProtocolType {
 			mismatch(name, d.gateway.Ref.String()+" has no HTTPS listener with this name")
 		}
 		if i < 0 && failsClosed {
-			unapplied = slices.Concat(unapplied, sortedKeys(entries.child(name)))
+			unapplied = slices.Concat(unapplied, slices.Sorted(maps.Keys(entries.child(name))))
 		}
 		if name == "clientValidation" { // Its indentation is wrong.
 			unapplied = append(unapplied, name)

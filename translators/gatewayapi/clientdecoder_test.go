@@ -39,7 +39,7 @@ func failedSettings(c *clientSettings) string {
 		return strings.Join(slices.Compact(slices.Sorted(slices.Values(c.failed))), " ")
 	}
 	text := names(c)
-	for _, name := range sortedKeys(c.byListener) {
+	for _, name := range slices.Sorted(maps.Keys(c.byListener)) {
 		if own := names(c.byListener[name]); own != names(c) {
 			text += " " + string(name) + "(" + own + ")"
 		}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -45,7 +46,7 @@ func (s settingScope) String() string {
 }
 
 func (s settingScope) settings() []string {
-	return slices.DeleteFunc(sortedKeys(declaredFields), func(name string) bool { return declaredFields[name].scopes&s == 0 })
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(declaredFields)), func(name string) bool { return declaredFields[name].scopes&s == 0 })
 }
 
 func (c *clientSettings) ofPort(port gw.PortNumber) *clientSettings { return cmp.Or(c.byPort[port], c) }

@@ -104,5 +104,3 @@ func intersectHostname(a, b string) string {
 	}
 	return ""
 }
-
-func sortedKeys[K ~string, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }

@@ -3,6 +3,7 @@ package gatewayapi
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -170,7 +171,7 @@ func (t *translation) policyTLS(spec *gw.BackendTLSPolicySpec) (tls *ir.Upstream
 		}
 		tls.VerifySAN = append(tls.VerifySAN, name)
 	}
-	for _, option := range sortedKeys(spec.Options) {
+	for _, option := range slices.Sorted(maps.Keys(spec.Options)) {
 		t.warn(codeUnsupported, "spec.options["+string(option)+"]", "ignored: TLS options are not supported", "")
 	}
 

@@ -3,6 +3,7 @@ package gatewayapi
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -26,7 +27,7 @@ var (
 
 // internalAnnotation returns the key of an annotation that asks for an internal load balancer, or "".
 func internalAnnotation[K, V ~string](annotations map[K]V) string {
-	for _, k := range sortedKeys(annotations) {
+	for _, k := range slices.Sorted(maps.Keys(annotations)) {
 		key, value := string(k), string(annotations[k])
 		isSwitchedOn := internalSwitch.MatchString(key) && !strings.EqualFold(value, "false")
 		isInternal := isSwitchedOn || internalChoice.MatchString(key+"="+value)

@@ -147,7 +147,7 @@ func (t *translation) reportMisspelledSharing() {
 	if t.object.GroupKind() != api.KindGateway {
 		return
 	}
-	for _, key := range sortedKeys(t.object.Annotations) {
+	for _, key := range slices.Sorted(maps.Keys(t.object.Annotations)) {
 		if levenshtein.ComputeDistance(strings.ToLower(key), AnnotationServesIngresses) <= 3 {
 			t.warn(codeSharingIgnored, "metadata.annotations["+key+"]", "annotation "+key+" has no effect", "write "+AnnotationServesIngresses)
 		}

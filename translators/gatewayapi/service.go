@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -135,7 +136,7 @@ func (t *translation) service(g *gatewayPlan) *ir.GatewayService {
 // namespace, where getambassador.io/config would have the platform's authority.
 func serviceMetadata[K, V ~string](t *translation, path string, in map[K]V) map[string]string {
 	out := make(map[string]string, len(in))
-	for _, key := range sortedKeys(in) {
+	for _, key := range slices.Sorted(maps.Keys(in)) {
 		if isReservedMetadata(string(key), string(in[key])) {
 			t.ignored(fmt.Sprintf("%s[%s]", path, key), "this entry is reserved and is not copied to the Gateway's Service", "remove it")
 			continue

@@ -2,6 +2,8 @@ package gatewayapi
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	gw "sigs.k8s.io/gateway-api/apis/v1"
@@ -22,7 +24,7 @@ func selectsNetwork(field string) bool {
 
 // rejectUnknownNetwork keeps a Gateway that may ask for a private network from getting an address or a load balancer.
 func (g *gatewayPlan) rejectUnknownNetwork() {
-	for _, field := range sortedKeys(g.object.Undecoded) {
+	for _, field := range slices.Sorted(maps.Keys(g.object.Undecoded)) {
 		// On the default listeners, only closeForUnknownGuard applies, because an Ingress for / would get the requests of its routes.
 		if selectsNetwork(field) && !g.adopted && !g.servesIngresses {
 			g.accepted.fail(string(gw.GatewayReasonInvalid), field+" is not supported and could restrict access")
@@ -33,7 +35,7 @@ func (g *gatewayPlan) rejectUnknownNetwork() {
 // unknownGuard describes the first unknown field that covers a listener of owner, or returns "". The listener is at path.
 func unknownGuard(gateway, owner *snapshot.Object, path string, protocol gw.ProtocolType, adopted bool) string {
 	for _, o := range []*snapshot.Object{owner, gateway} {
-		for _, field := range sortedKeys(o.Undecoded) {
+		for _, field := range slices.Sorted(maps.Keys(o.Undecoded)) {
 			covers := true
 			switch {
 			case strings.HasPrefix(field, "spec.listeners["):

@@ -1,6 +1,7 @@
 package encode
 
 import (
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -46,7 +47,7 @@ func (w *Writer) Route(r *ir.Route, present func(string) bool, filters map[strin
 	for _, n := range build.HeadersToRemove("request", r.RequestHeaders.Remove, f) {
 		w.explicitText(fieldRouteRequestHeadersToRemove, n)
 	}
-	for _, name := range wire.SortedKeys(filters) {
+	for _, name := range slices.Sorted(maps.Keys(filters)) {
 		w.Packed(FieldRouteFilterConfig, name, filters[name])
 	}
 	w.text(fieldRouteName, r.Name)

@@ -22,7 +22,6 @@ import (
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/encode"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
-	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -149,7 +148,7 @@ func OfRoute(r *ir.Route, global Global, features map[string]*anypb.Any, f *chec
 			put(name, &routev3.FilterConfig{Disabled: true})
 		}
 	}
-	for _, name := range wire.SortedKeys(r.Filters) {
+	for _, name := range slices.Sorted(maps.Keys(r.Filters)) {
 		switch c := r.Filters[name].(type) {
 		case *ir.ExtAuthzRoute:
 			if name == ir.FilterExtAuthz {

@@ -2,12 +2,13 @@ package guards
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
 	apikeyv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/api_key_auth/v3"
 
-	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -34,7 +35,7 @@ func translateAPIKey(b *featureBuilder, c *ir.APIKey) {
 
 	data, owners := b.secretData(c.Keys), map[string]string{}
 	var problems []string
-	for _, name := range wire.SortedKeys(data) {
+	for _, name := range slices.Sorted(maps.Keys(data)) {
 		client, _, _ := strings.Cut(name, ":") // see credentials.APIKeys
 		key := strings.TrimSpace(string(data[name]))
 		if key == "" || !utf8.ValidString(key) {

@@ -3,6 +3,8 @@ package guards
 import (
 	"bytes"
 	"cmp"
+	"maps"
+	"slices"
 	"sync"
 
 	xdsmatcherv3 "github.com/cncf/xds/go/xds/type/matcher/v3"
@@ -15,7 +17,6 @@ import (
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/encode"
-	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -24,7 +25,7 @@ func (id SlotID) ResourceName(scope string) string { return SlotPrefix + scope +
 
 // Extensions returns the slots as the ECDS resources of the scope with that ID, sorted by name.
 func (s *SlotSet) Extensions(scope string) (resources []*ir.Resource) {
-	for _, name := range wire.SortedKeys(DynamicSlots) {
+	for _, name := range slices.Sorted(maps.Keys(DynamicSlots)) {
 		id := DynamicSlots[name]
 		x := cmp.Or(s[id], &Slot{config: emptySlot()})
 		r := encode.Extension(id.ResourceName(scope), x.config)

@@ -1,6 +1,7 @@
 package guards
 
 import (
+	"maps"
 	"slices"
 	"sync"
 
@@ -132,7 +133,7 @@ func switchedOff(filter string) *anypb.Any {
 
 func markSetting(marks map[string]string) *anypb.Any {
 	m := &statev3.Config{}
-	for _, key := range wire.SortedKeys(marks) {
+	for _, key := range slices.Sorted(maps.Keys(marks)) {
 		text := &corev3.DataSource{Specifier: &corev3.DataSource_InlineString{InlineString: marks[key]}}
 		m.OnRequestHeaders = append(m.OnRequestHeaders, &statevaluev3.FilterStateValue{
 			Key: &statevaluev3.FilterStateValue_ObjectKey{ObjectKey: key}, FactoryKey: "envoy.string",

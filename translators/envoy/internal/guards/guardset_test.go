@@ -2,6 +2,7 @@ package guards
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -171,7 +172,7 @@ func TestAttributionGivesEachAddressListADenyPolicy(t *testing.T) {
 	level := NewConfigLevel(ConfigOptions{Sets: []*Set{set}, Common: None, Attribution: true})
 	for i, setting := range []*anypb.Any{set.shared[AddressFilter], level.tables[rangesFilter]} {
 		rules := unpackRBAC(t, setting).Rules
-		if got, want := wire.SortedKeys(rules.Policies), []string{"address-" + features[i].ID}; rules.Action != configv3.RBAC_DENY || !slices.Equal(got, want) {
+		if got, want := slices.Sorted(maps.Keys(rules.Policies)), []string{"address-" + features[i].ID}; rules.Action != configv3.RBAC_DENY || !slices.Equal(got, want) {
 			t.Errorf("list %d: got %v for %q, want DENY for %q", i, rules.Action, got, want)
 		}
 	}

@@ -3,6 +3,7 @@ package guards
 import (
 	"bytes"
 	"maps"
+	"slices"
 
 	configv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
 	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/rbac/v3"
@@ -62,7 +63,7 @@ func (s *Set) settingsOver(parent, top *Set) map[string]*anypb.Any {
 // encodeSettings encodes a typed_per_filter_config field. It leaves out nil values.
 func encodeSettings(field protowire.Number, settings map[string]*anypb.Any) []byte {
 	var w encode.Writer
-	for _, name := range wire.SortedKeys(settings) {
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		if settings[name] != nil {
 			w.Packed(field, name, settings[name])
 		}
@@ -185,7 +186,7 @@ func (l *HostLevel) RouteSuffix(set *Set) []byte {
 func rangeTable(ranges map[string]*configv3.Principal, attribution bool) *anypb.Any {
 	var denied []*configv3.Principal
 	named := map[string]*configv3.Principal{}
-	for _, id := range wire.SortedKeys(ranges) {
+	for _, id := range slices.Sorted(maps.Keys(ranges)) {
 		condition := build.AllOf([]*configv3.Principal{hasPassed(id), build.Not(ranges[id])})
 		denied, named[addressPolicy(id)] = append(denied, condition), condition
 	}

@@ -2,6 +2,7 @@ package guards
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"net/http"
 	"slices"
@@ -19,7 +20,6 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
-	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -123,7 +123,7 @@ func mergeLimits(filters map[string]*featureFilter, markKey string) map[string]*
 		TokenBucket: unlimitedBucket(),
 	}}
 	byEntry := map[string]*limitv3.LocalRateLimit{}
-	for _, name := range wire.SortedKeys(limits) {
+	for _, name := range slices.Sorted(maps.Keys(limits)) {
 		m := limits[name].message.(*limitv3.LocalRateLimit)
 		actions, descriptors, byEntry[limits[name].entry] = append(actions, m.RateLimits...), append(descriptors, m.Descriptors...), m
 	}

@@ -3,6 +3,7 @@ package guards
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -69,7 +70,7 @@ func luaValue(value any) string {
 	var b strings.Builder
 	switch value := value.(type) {
 	case map[string]any:
-		for _, key := range wire.SortedKeys(value) {
+		for _, key := range slices.Sorted(maps.Keys(value)) {
 			b.WriteString("[" + luaValue(key) + "] = " + luaValue(value[key]) + ", ")
 		}
 		return "{ " + b.String() + "}"
@@ -143,7 +144,7 @@ func FitRoutes(config *ir.Resource, minor int) (fit *ir.Resource, lacks string) 
 			}
 		})
 	}
-	list := wire.SortedKeys(effects)
+	list := slices.Sorted(maps.Keys(effects))
 	if len(list) == 0 {
 		return fit, ""
 	}

@@ -17,7 +17,6 @@ import (
 
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
-	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/internal/credentials"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -50,7 +49,7 @@ func (b *featureBuilder) readUsers(ref ir.SecretRef) credentials.Users {
 	data := b.secretData(ref)
 	file := data[ref.Key]
 	if ref.Key == "" {
-		for _, user := range wire.SortedKeys(data) {
+		for _, user := range slices.Sorted(maps.Keys(data)) {
 			file = fmt.Appendf(file, "%s:%s\n", user, bytes.TrimSpace(data[user]))
 		}
 	}

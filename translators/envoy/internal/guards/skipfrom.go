@@ -1,6 +1,7 @@
 package guards
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -13,7 +14,6 @@ import (
 
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
-	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -141,7 +141,7 @@ func (s *Set) RecordSkipLists(features []*Feature) {
 	for combination := 1; combination < 1<<len(lists); combination++ {
 		name := "in"
 		var conditions []*configv3.Principal
-		for bit, id := range wire.SortedKeys(lists) {
+		for bit, id := range slices.Sorted(maps.Keys(lists)) {
 			if combination&(1<<bit) == 0 {
 				conditions = append(conditions, build.Not(lists[id]))
 				continue

@@ -2,6 +2,7 @@ package wasmoutput
 
 import (
 	"bytes"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -143,7 +144,7 @@ func TestClosePartsConfinesARejection(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			closed, reasons := CloseParts(tc.resource, check)
-			got, reported := describeParts(t, closed), wire.SortedKeys(reasons)
+			got, reported := describeParts(t, closed), slices.Sorted(maps.Keys(reasons))
 			if got != tc.want || !slices.Equal(reported, tc.reported) {
 				t.Errorf("got %q with reasons for %q, want %q and %q", got, reported, tc.want, tc.reported)
 			}

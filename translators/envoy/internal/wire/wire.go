@@ -4,7 +4,6 @@ package wire
 import (
 	"encoding/binary"
 	"encoding/hex"
-	"slices"
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
@@ -78,18 +77,6 @@ func WithMessage(r *ir.Resource, m proto.Message) *ir.Resource {
 	fit := *r
 	fit.Value, fit.Version = value, Version(Hash(value))
 	return &fit
-}
-
-func SortedKeys[V any](m map[string]V) []string {
-	if len(m) == 0 {
-		return nil
-	}
-	keys := make([]string, 0, len(m))
-	for k := range m {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
-	return keys
 }
 
 // UnitID combines a unit's kind, its content hash and the hash of its ir.Unit.Frame, which is 0 without a frame.
