@@ -22,8 +22,8 @@ import (
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/metadata"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
 
 // Definitions are Emissary's custom resource definitions of several versions, those of them whose conversion strategy is
@@ -189,6 +189,6 @@ func (d *Definitions) Watch(ctx context.Context, changed func()) {
 			}
 			w.Stop()
 		}
-		wakeup.Sleep(ctx, time.Second) // the regular looks go on meanwhile
+		delay.Sleep(ctx, time.Second) // the regular looks go on meanwhile
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
 
 // ClusterStatus describes the connection to the Kubernetes API server.
@@ -30,7 +30,7 @@ func (g *Gateway) clusterStatus() *ClusterStatus {
 
 // reportClusterErrors adds errors from the API server to the diagnostics until ctx ends. They bypass the compiler.
 func (g *Gateway) reportClusterErrors(ctx context.Context) error {
-	for wakeup.Sleep(ctx, time.Second) {
+	for delay.Sleep(ctx, time.Second) {
 		_, found := g.options.ClusterStale()
 		g.pipeline.Add("API server", found)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/settings"
 	"github.com/chancery-gateway/chancery/runtime/supervisor"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 	"github.com/chancery-gateway/chancery/translators/envoy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/xds"
@@ -243,7 +244,7 @@ func (g *Gateway) notifyReady(ctx context.Context) {
 			g.options.Ready(g.addresses)
 			return
 		}
-		if !wakeup.Sleep(ctx, 50*time.Millisecond) {
+		if !delay.Sleep(ctx, 50*time.Millisecond) {
 			return
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 	"github.com/chancery-gateway/chancery/translators/envoy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/xds"
@@ -63,7 +64,7 @@ func (g *Gateway) keepLastGood(ctx context.Context) error {
 			wakeup.Signal(g.saveDue)
 			pause = min(pause, time.Until(g.endpointsDue))
 		}
-		wakeup.Sleep(ctx, pause)
+		delay.Sleep(ctx, pause)
 	}
 	return nil
 }

@@ -17,10 +17,10 @@ import (
 
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/runtime/supervisor"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 	"github.com/chancery-gateway/chancery/translators"
 )
 
@@ -39,7 +39,7 @@ func (g *Gateway) watchPortConflicts(ctx context.Context) error {
 	}
 	var last, reported []snapshot.Diagnostic
 	var sockets socketOwners
-	for wakeup.Sleep(ctx, portCheckInterval) {
+	for delay.Sleep(ctx, portCheckInterval) {
 		var current []snapshot.Diagnostic
 		if status, _, ok := g.envoyProcess(); ok && status.State == supervisor.Running && status.PID > 0 {
 			if r := g.pipeline.Result(); r != nil {

@@ -22,9 +22,9 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/proxy/fleet"
 	"github.com/chancery-gateway/chancery/runtime/internal/proxy/passwords"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/memory"
-	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/runtime/settings"
 	"github.com/chancery-gateway/chancery/runtime/supervisor"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 	"github.com/chancery-gateway/chancery/translators/envoy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -108,7 +108,7 @@ func (p *proxy) supervise(ctx context.Context, socket string) error {
 	shared, err := p.client.Bootstrap(ctx)
 	for pause := 250 * time.Millisecond; err != nil; pause = min(2*pause, 5*time.Second) {
 		p.Log.Warn("waiting for the control plane", "address", p.ControlPlane, "error", err)
-		if !wakeup.Sleep(ctx, pause) {
+		if !delay.Sleep(ctx, pause) {
 			return nil
 		}
 		shared, err = p.client.Bootstrap(ctx)

@@ -11,9 +11,9 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/health"
 	"github.com/chancery-gateway/chancery/runtime/internal/replicas"
-	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/runtime/settings"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -85,7 +85,7 @@ func (g *Gateway) blocksReadiness(n xds.NACK) bool {
 func logReadiness(ctx context.Context, log *slog.Logger, isReady health.Probe) {
 	var logged string
 	var at time.Time
-	for wakeup.Sleep(ctx, 5*time.Second) {
+	for delay.Sleep(ctx, 5*time.Second) {
 		switch ready, reason := isReady(ctx); {
 		case ctx.Err() != nil:
 			return

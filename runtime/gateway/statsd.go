@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
 
 var codeStatsd = snapshot.Notice.Code("CH-RUN-002", "Cannot resolve the StatsD sink",
@@ -104,7 +104,7 @@ func (g *Gateway) followStatsdSink(ctx context.Context) error {
 			g.log.Info("resolved the StatsD host", "host", g.statsd.host, "address", g.statsd.address())
 			g.checkBootstrapSoon()
 		}
-		if !wakeup.Sleep(ctx, statsdResolveInterval) {
+		if !delay.Sleep(ctx, statsdResolveInterval) {
 			return nil
 		}
 	}

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
-	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/runtime/metrics"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/xds/validator"
 )
@@ -108,7 +108,7 @@ func repeatAfter(ctx context.Context, start <-chan struct{}, pause time.Duration
 	case <-start:
 	}
 	do()
-	for wakeup.Sleep(ctx, pause) {
+	for delay.Sleep(ctx, pause) {
 		do()
 	}
 }

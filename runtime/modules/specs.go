@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
-	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 	"github.com/chancery-gateway/chancery/wasm"
 	"github.com/chancery-gateway/chancery/wasm/abi"
 	"github.com/chancery-gateway/chancery/wasm/fault"
@@ -255,7 +255,7 @@ func (m *Modules) Run(ctx context.Context, changed func([]snapshot.Diagnostic)) 
 		})
 	}
 	var last []snapshot.Diagnostic
-	for wakeup.Sleep(ctx, 250*time.Millisecond) {
+	for delay.Sleep(ctx, 250*time.Millisecond) {
 		if current := m.Findings(); !slices.Equal(current, last) {
 			last = current
 			changed(current)

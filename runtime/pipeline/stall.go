@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
 
 // defaultStallAfter is far above the time of a cold compile at the largest supported size.
@@ -14,7 +14,7 @@ const defaultStallAfter = 30 * time.Second
 // watchStalls exports the duration of the current step and logs once per interval while it exceeds the interval.
 func (p *Pipeline) watchStalls(ctx context.Context, interval time.Duration) {
 	var logged time.Duration // the step's duration at the last log record
-	for wakeup.Sleep(ctx, min(interval, time.Second)) {
+	for delay.Sleep(ctx, min(interval, time.Second)) {
 		busy := max(p.Busy(), snapshot.Parsing.Busy())
 		p.options.Metrics.PipelineBusy(busy)
 		switch {

@@ -11,8 +11,8 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/certnames"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
-	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
 
 // This file reports the causes that come and go with pods and certificates. They get only Events, because a false condition would
@@ -150,7 +150,7 @@ func (w *Writer) announceIncidents(ctx context.Context) {
 		// A long backlog yields to the next search, so that a route that has recovered gets no Event.
 		nextSearch := time.Now().Add(incidentInterval)
 		w.writeIncidents(ctx, s, now, nextSearch)
-		if !wakeup.Sleep(ctx, time.Until(nextSearch)) {
+		if !delay.Sleep(ctx, time.Until(nextSearch)) {
 			return
 		}
 	}

@@ -15,8 +15,8 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
-	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 	emissaryfrontend "github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/ingress"
 )
@@ -102,7 +102,7 @@ func (w *Writer) followAddresses(ctx context.Context) {
 		if err := w.watchAddresses(ctx, client, list, addressesFrom); err != nil && ctx.Err() == nil {
 			w.options.Log.Debug("cannot watch the Service that provides Ingress addresses", "namespace", namespace, "error", err)
 		}
-		wakeup.Sleep(ctx, retryDelay)
+		delay.Sleep(ctx, retryDelay)
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
 	"k8s.io/klog/v2"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
 
 // LeaseName returns the name of an installation's Lease. Characters that are not valid in an object name become '-'.
@@ -79,7 +79,7 @@ func (w *Writer) Run(ctx context.Context) error {
 			return fmt.Errorf("leader election: %w", err)
 		}
 		elector.Run(ctx)
-		wakeup.Sleep(ctx, time.Second)
+		delay.Sleep(ctx, time.Second)
 	}
 	return nil
 }

@@ -11,8 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
-	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
 
 const (
@@ -89,7 +89,7 @@ func (s outageSchedule) next(o *Observation, now time.Time) outageSchedule {
 func (w *Writer) announceOutages(ctx context.Context) {
 	var schedule outageSchedule
 	var scheduled *Observation
-	for wakeup.Sleep(ctx, time.Second) {
+	for delay.Sleep(ctx, time.Second) {
 		if latest := w.latest.Load(); latest != scheduled {
 			schedule, scheduled = schedule.next(latest, time.Now()), latest
 		}

@@ -6,8 +6,8 @@ import (
 
 	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
-	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
 
 const (
@@ -46,7 +46,7 @@ type countedPolicy struct {
 // followPolicyCounts keeps the counts up to date until ctx ends. report is the last one that was applied.
 func (w *Writer) followPolicyCounts(ctx context.Context, report coverage.Report) {
 	counted := time.Now()
-	for wakeup.Sleep(ctx, time.Second) {
+	for delay.Sleep(ctx, time.Second) {
 		if w.latest.Load().Policies == report.Set && time.Since(counted) < countInterval {
 			continue
 		}

@@ -21,8 +21,8 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/classes"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/tenantreport"
-	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
 
 var reportVersion = schema.GroupVersion{Group: "wgpolicyk8s.io", Version: "v1alpha2"}
@@ -159,7 +159,7 @@ func objectReference(o *snapshot.Object) map[string]string {
 func (w *Writer) writePolicyReports(ctx context.Context) {
 	var last map[string]policyReport
 	var synced time.Time
-	for wakeup.Sleep(ctx, reportInterval) {
+	for delay.Sleep(ctx, reportInterval) {
 		wanted := policyReports(*w.latest.Load())
 		if reflect.DeepEqual(wanted, last) && time.Since(synced) < reportResync {
 			continue

@@ -21,6 +21,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 	"github.com/chancery-gateway/chancery/translators/gatewayapi"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -71,7 +72,7 @@ func (w *Writer) provisionServices(ctx context.Context, servicesChanged <-chan s
 			}
 		}
 		logged = fmt.Sprint(err)
-		wakeup.Sleep(ctx, batchDelay)
+		delay.Sleep(ctx, batchDelay)
 	}
 }
 

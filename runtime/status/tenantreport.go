@@ -12,9 +12,9 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/teamview"
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/podinput"
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/tenantreport"
-	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -50,7 +50,7 @@ func (w *Writer) writeTenantReports(ctx context.Context) {
 	var synced time.Time
 	elected := time.Now()
 	pause := reportInterval
-	for wakeup.Sleep(ctx, pause) {
+	for delay.Sleep(ctx, pause) {
 		wanted := last
 		started := time.Now()
 		o := w.latest.Load()

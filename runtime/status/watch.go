@@ -7,7 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/watch"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
 
 // watchMetadata calls changed with all objects of a resource, by name, at first and after each change, until ctx ends.
@@ -44,6 +44,6 @@ func (w *Writer) watchMetadata(ctx context.Context, resource schema.GroupVersion
 		if err := listAndWatch(); err != nil && ctx.Err() == nil {
 			w.options.Log.Debug("watch failed; retrying", "resource", resource.Resource, "error", err)
 		}
-		wakeup.Sleep(ctx, retryDelay)
+		delay.Sleep(ctx, retryDelay)
 	}
 }

@@ -31,6 +31,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/podinput"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ingress"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -276,7 +277,7 @@ func (w *Writer) lead(ctx context.Context) {
 				continue
 			}
 		}
-		if !wakeup.Sleep(ctx, batchDelay) {
+		if !delay.Sleep(ctx, batchDelay) {
 			return
 		}
 		if next := w.round(ctx); next > 0 {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
@@ -14,8 +13,10 @@ import (
 	"time"
 
 	consul "github.com/hashicorp/consul/api"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
 
 // watch asks for one service again and again. Its fields are guarded by the source's lock.
@@ -122,9 +123,10 @@ const (
 	resolveTime = 30 * time.Second
 	// least is the least time between two questions about one service: Consul asks its clients to limit themselves.
 	least = 50 * time.Millisecond
-	// briefly and longest are the least and the most that is waited after an error.
-	briefly, longest = 100 * time.Millisecond, 10 * time.Second
 )
+
+// errorBackoff paces the queries after an error. With its jitter, the mean pause grows from 100 ms to 10 s.
+var errorBackoff = wait.Backoff{Duration: 75 * time.Millisecond, Factor: 2, Jitter: 2.0 / 3, Steps: 8, Cap: 7500 * time.Millisecond}
 
 var errFiltered = errors.New("ACLs hide all instances from the token")
 
@@ -135,10 +137,11 @@ func (w *watch) run(ctx context.Context, client *consul.Client) {
 	var filtered bool
 	// Without StrictErrors, a failure can look like a missing name under another search domain.
 	dns := &hostResolver{lookup: (&net.Resolver{StrictErrors: true}).LookupNetIP}
-	pause, wait := briefly, waitTime
+	backoff := errorBackoff
+	blockFor := waitTime
 	for ctx.Err() == nil {
 		begun := time.Now()
-		o := (&consul.QueryOptions{Datacenter: w.want.datacenter, WaitIndex: index, WaitTime: wait}).WithContext(ctx)
+		o := (&consul.QueryOptions{Datacenter: w.want.datacenter, WaitIndex: index, WaitTime: blockFor}).WithContext(ctx)
 		entries, meta, err := client.Health().Service(w.want.name, "", true, o)
 		if ctx.Err() != nil {
 			return
@@ -149,15 +152,14 @@ func (w *watch) run(ctx context.Context, client *consul.Client) {
 		if err != nil {
 			w.silent(err)
 			index = 0 // whoever answers next may count otherwise
-			sleep(ctx, time.Duration(float64(pause)*(0.75+rand.Float64()/2)))
-			pause = min(2*pause, longest)
+			delay.Sleep(ctx, backoff.Step())
 			continue
 		}
-		pause = briefly
-		if index == 0 || meta.LastIndex != index || wait == resolveTime || filtered != meta.ResultsFilteredByACLs {
-			wait, filtered = waitTime, meta.ResultsFilteredByACLs
+		backoff = errorBackoff
+		if index == 0 || meta.LastIndex != index || blockFor == resolveTime || filtered != meta.ResultsFilteredByACLs {
+			blockFor, filtered = waitTime, meta.ResultsFilteredByACLs
 			if w.hear(ctx, dns, entries, filtered) {
-				wait = resolveTime
+				blockFor = resolveTime
 			}
 		}
 		if meta.LastIndex < index {
@@ -165,7 +167,7 @@ func (w *watch) run(ctx context.Context, client *consul.Client) {
 		} else {
 			index = max(meta.LastIndex, 1)
 		}
-		sleep(ctx, least-time.Since(begun))
+		delay.Sleep(ctx, least-time.Since(begun))
 	}
 }
 
@@ -251,16 +253,4 @@ func reason(err error, address string) string {
 		text = before[:strings.LastIndexByte(before, ' ')+1] + after
 	}
 	return text
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	if d <= 0 {
-		return
-	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-timer.C:
-	}
 }

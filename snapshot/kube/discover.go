@@ -10,8 +10,10 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
 
 // rediscoveryDelays are the times after a CRD change at which discovery runs. The API server starts to serve a new kind shortly
@@ -61,7 +63,8 @@ type discoverer struct {
 // refreshUntilComplete runs discovery until it succeeds or ctx ends.
 func (d *discoverer) refreshUntilComplete(ctx context.Context) {
 	started := time.Now()
-	for pause := 100 * time.Millisecond; ; pause = min(2*pause, 2*time.Second) {
+	backoff := wait.Backoff{Duration: 100 * time.Millisecond, Factor: 2, Steps: 8, Cap: 2 * time.Second}
+	for {
 		err := d.refresh(ctx, time.Since(started) > unconfirmedDiscoveryWait)
 		if ctx.Err() != nil {
 			return
@@ -74,7 +77,7 @@ func (d *discoverer) refreshUntilComplete(ctx context.Context) {
 			d.recordDiscovery(err)
 			started = time.Now()
 		}
-		sleep(ctx, pause)
+		delay.Sleep(ctx, backoff.Step())
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
 
 const (
@@ -169,7 +170,7 @@ func (s *Source) probe(ctx context.Context) {
 			err = nil // the server responds, and the queries report their own errors
 		}
 		s.recordProbe(err)
-		sleep(ctx, time.Second)
+		delay.Sleep(ctx, time.Second)
 		if err != nil {
 			continue
 		}
@@ -184,7 +185,7 @@ func (s *Source) probe(ctx context.Context) {
 // probeLiveness checks that the API server passes its own health checks, until ctx ends. Without etcd, it still serves /version
 // and keeps its watches open. Only Stale uses the result: a slow etcd fails the check too, although writes succeed.
 func (s *Source) probeLiveness(ctx context.Context) {
-	for ; ctx.Err() == nil; sleep(ctx, probeInterval) {
+	for ; ctx.Err() == nil; delay.Sleep(ctx, probeInterval) {
 		request, cancel := context.WithTimeout(ctx, probeTimeout)
 		var status int
 		// The error repeats the status and the body, and probe reports a failed connection.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
 
 // This file lets objects that are not in the cluster, such as those of files, name the cluster's Secrets.
@@ -74,7 +75,7 @@ func (s *Source) AwaitSecrets(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, s.options.Patience)
 	defer cancel()
 	for ctx.Err() == nil && s.started.Load() && s.hasUndeliveredSecrets() {
-		sleep(ctx, poll)
+		delay.Sleep(ctx, poll)
 	}
 }
 

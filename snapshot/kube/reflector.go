@@ -16,6 +16,8 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/klog/v2"
+
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
 
 var (
@@ -41,7 +43,7 @@ func runReflector(ctx context.Context, lw *cache.ListWatch, client any, of runti
 	reflector := cache.NewReflectorWithOptions(cache.ToListWatcherWithWatchListSemantics(lw, client), of, store, cache.ReflectorOptions{
 		Logger: &logger, Name: r.String(), TypeDescription: r.String(), Backoff: &watchBackoff,
 	})
-	for backoff := relistBackoff; ctx.Err() == nil; sleep(ctx, backoff.Step()) {
+	for backoff := relistBackoff; ctx.Err() == nil; delay.Sleep(ctx, backoff.Step()) {
 		watchingSince = time.Time{}
 		if err := reflector.ListAndWatchWithContext(ctx); err != nil {
 			logger.Info("list and watch failed", "resource", r.String(), "error", err)
@@ -74,7 +76,7 @@ func (a *singleAttempt) in(ctx context.Context) context.Context {
 // honorRetryAfter waits for as long as the response asks, within a limit. Priority and Fairness sends its delay only in the header.
 func (a *singleAttempt) honorRetryAfter(ctx context.Context, err error) {
 	inBody, _ := apierrors.SuggestsClientDelay(err)
-	sleep(ctx, min(time.Duration(max(inBody, a.retryAfter))*time.Second, maxRetryAfter))
+	delay.Sleep(ctx, min(time.Duration(max(inBody, a.retryAfter))*time.Second, maxRetryAfter))
 }
 
 // retryFilter fills in the singleAttempt of a request, and then hides Retry-After from the client.
@@ -127,7 +129,7 @@ func watchWithTimeout(ctx context.Context, o metav1.ListOptions, start func(cont
 	if err != nil {
 		cancel()
 		if isExpiry(err) && o.ResourceVersion == "" {
-			sleep(ctx, time.Second) // the reflector repeats this request without a pause
+			delay.Sleep(ctx, time.Second) // the reflector repeats this request without a pause
 		}
 		return nil, err
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
 
 // Secrets and ConfigMaps are watched as metadata only; "Secret" in this file covers both. The content is read once the name
@@ -264,7 +265,7 @@ func (s *Source) readSecret(u *decodedObject) {
 		c.failure = c.failure.continued(err)
 		c.limit(wait, s.notify)
 		cs.mu.Unlock()
-		sleep(ctx, pause)
+		delay.Sleep(ctx, pause)
 	}
 }
 
@@ -312,13 +313,4 @@ func (cs *clusterState) secretWait(limit time.Duration) time.Duration {
 		}
 	}
 	return longest
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-timer.C:
-	}
 }

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
 
 // NACK is a proxy's rejection of one version of an object.
@@ -37,7 +37,7 @@ func ConnectedPools(own Status, peers []Status) map[string]bool {
 // FollowPeers reports the status of the other replicas at every heartbeat at which it is needed, until ctx ends.
 func (r *Replica) FollowPeers(ctx context.Context, isNeeded func() bool, report func([]Status)) {
 	listed := time.Now()
-	for running := true; running; running = wakeup.Sleep(ctx, heartbeat) {
+	for running := true; running; running = delay.Sleep(ctx, heartbeat) {
 		if !isNeeded() {
 			continue
 		}

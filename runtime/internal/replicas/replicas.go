@@ -22,8 +22,8 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/podinput"
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/secretdata"
-	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
 
 var codeNotShared = snapshot.Notice.Code("CH-RUN-010", "Last known good versions are not shared between replicas",
@@ -133,7 +133,7 @@ func (r *Replica) Run(ctx context.Context, status func() Status, report func([]s
 	watching.Go(func() { r.watch(ctx) })
 	loaded := false
 	var reported []snapshot.Diagnostic
-	for running := true; running; running = wakeup.Sleep(ctx, time.Second) {
+	for running := true; running; running = delay.Sleep(ctx, time.Second) {
 		awaited := r.awaited.Load()
 		if awaited && !loaded {
 			for _, s := range r.sections() {
@@ -190,7 +190,7 @@ func (r *Replica) effectOfProblem(s *Section) string {
 
 // watch marks sections as outdated when their Secrets change. If watching fails, that amounts to polling.
 func (r *Replica) watch(ctx context.Context) {
-	for running := true; running; running = wakeup.Sleep(ctx, heartbeat) {
+	for running := true; running; running = delay.Sleep(ctx, heartbeat) {
 		w, err := r.secrets.Watch(ctx, metav1.ListOptions{FieldSelector: "type=" + secretdata.Type})
 		for _, s := range r.sections() {
 			s.outdated.Store(true)

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/secretdata"
-	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
 
 // Entry is the shared state of one object, Wasm module, policy source or JWT key set.
@@ -85,7 +85,7 @@ func (s store) read(ctx context.Context) (Entries, error) {
 			return nil, fmt.Errorf("%w: %v", errDamaged, err)
 		}
 		previous = archive
-		if !wakeup.Sleep(ctx, chunkWriteTime) {
+		if !delay.Sleep(ctx, chunkWriteTime) {
 			return nil, ctx.Err()
 		}
 	}

@@ -14,9 +14,9 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
-	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 	"github.com/chancery-gateway/chancery/snapshot/statefile"
 	"github.com/chancery-gateway/chancery/wasm"
 	"github.com/chancery-gateway/chancery/wasm/fault"
@@ -219,7 +219,7 @@ func (w *watched) followModules(ctx context.Context) {
 		interval = pollInterval
 	}
 	for ctx.Err() == nil {
-		wakeup.Sleep(ctx, interval)
+		delay.Sleep(ctx, interval)
 		s := w.modules.Snapshot()
 		if s == nil {
 			continue

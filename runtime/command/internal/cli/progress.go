@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/system/redact"
-	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
 
 const (
@@ -38,7 +38,7 @@ func (env *Env) ShowProgress() (stop func()) {
 	p := &ProgressLine{terminal: env.Err, since: time.Now()}
 	env.Progress, env.Out, env.Err = p, progressWriter{p, env.Out}, progressWriter{p, env.Err}
 	stopUpdates := RunUntilStopped(context.Background(), func(ctx context.Context) {
-		for wakeup.Sleep(ctx, progressInterval) {
+		for delay.Sleep(ctx, progressInterval) {
 			p.update()
 		}
 	})

@@ -16,8 +16,8 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/secretdata"
 	"github.com/chancery-gateway/chancery/runtime/internal/proxy/fleet"
-	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/runtime/webhook"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
 
 // The keys of the client Secret. They are not tls.crt and tls.key, so that no route can refer to the Secret as its client certificate.
@@ -60,7 +60,7 @@ func (i *Issuer) Run(ctx context.Context) {
 			i.authority.Log.Warn("cannot update the fleet's certificates; retrying", "error", err)
 			pause = 2 * time.Second
 		}
-		if !wakeup.Sleep(ctx, pause) {
+		if !delay.Sleep(ctx, pause) {
 			return
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
 
 // staleMethod returns whether the replica's configuration may be older than that of another replica.
@@ -51,7 +51,7 @@ func fetchState(ctx context.Context, conn *grpc.ClientConn) replicaState {
 // meantime, because a stale replica still sends JWT keys and Consul's endpoints.
 func (c *Client) LeaveStaleReplicas(ctx context.Context) {
 	previous := replicaUnknown
-	for wakeup.Sleep(ctx, time.Second) {
+	for delay.Sleep(ctx, time.Second) {
 		state := fetchState(ctx, c.conn.Load())
 		if state == replicaStale {
 			if previous != replicaStale {

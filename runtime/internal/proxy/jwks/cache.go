@@ -22,6 +22,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/envoy"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -168,7 +169,7 @@ func (c *Cache) Run(ctx context.Context) error {
 			c.updateOffers()
 			c.options.Changed()
 		}
-		wakeup.Sleep(ctx, batchPause)
+		delay.Sleep(ctx, batchPause)
 	}
 }
 
@@ -240,9 +241,9 @@ func (c *Cache) keepFresh(ctx context.Context, set *keySet, r *request, q *quota
 		q.fetches.Release(1)
 		if err == nil {
 			backoff = minInterval
-			wakeup.Sleep(ctx, r.schedule.pause(c.namespacesOf(set)))
+			delay.Sleep(ctx, r.schedule.pause(c.namespacesOf(set)))
 		} else {
-			wakeup.Sleep(ctx, wait.Jitter(backoff, 0.2))
+			delay.Sleep(ctx, wait.Jitter(backoff, 0.2))
 			backoff = min(2*backoff, maxBackoff)
 		}
 	}
