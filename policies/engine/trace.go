@@ -6,6 +6,8 @@ import (
 
 	"github.com/open-policy-agent/opa/v1/ast"
 	"github.com/open-policy-agent/opa/v1/topdown"
+
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 )
 
 // maxTracedValues limits the values that are kept for one expression, which a loop evaluates many times. maxTracedText limits each.
@@ -122,7 +124,7 @@ func sourceText(at *ast.Location) string {
 	if at == nil {
 		return ""
 	}
-	return truncate(strings.Join(strings.Fields(string(at.Text)), " "), maxTracedText)
+	return abbreviate.Text(strings.Join(strings.Fields(string(at.Text)), " "), maxTracedText)
 }
 
 func appendNew[T comparable](list []T, more ...T) []T {

@@ -10,6 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/report"
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -63,7 +64,7 @@ func writeSettings(b *strings.Builder, changes []plan.Change) {
 	}
 }
 
-func (l *orderedSet) abbreviate(most int) string { return reportformat.Abbreviate(l.all, ", ", most) }
+func (l *orderedSet) abbreviate(most int) string { return abbreviate.List(l.all, ", ", most) }
 
 // writeRoutes writes one entry for each source object, whatever the number of its listeners, hosts and matches.
 func (r *Report) writeRoutes(b *strings.Builder) {

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/proof"
 	"github.com/chancery-gateway/chancery/runtime/supervisor"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 	"github.com/chancery-gateway/chancery/translators/envoy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/xds"
@@ -59,5 +59,5 @@ func versionDiagnostics(nodes []xds.NodeStatus, s *snapshot.Snapshot) []snapshot
 // formatNodes lists the first proxies and counts the others.
 func formatNodes(nodes []string) string {
 	slices.Sort(nodes)
-	return reportformat.Abbreviate(slices.Compact(nodes), ", ", maxNamedNodes)
+	return abbreviate.List(slices.Compact(nodes), ", ", maxNamedNodes)
 }

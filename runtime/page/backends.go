@@ -60,8 +60,8 @@ func (v *view) backendRows(backends []serving.Backend, selects func(snapshot.Ref
 		slices.Sort(others)
 		slices.SortFunc(row.routes, snapshot.Ref.Compare)
 		row.routes = slices.Compact(row.routes)
-		row.Name = strings.Join(abbreviate(own), ", ")
-		row.SharedWith = abbreviate(others)
+		row.Name = strings.Join(firstNames(own), ", ")
+		row.SharedWith = firstNames(others)
 		row.Period, row.Total = v.Responses.Of(counter)
 		rows = append(rows, row)
 	}

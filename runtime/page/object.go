@@ -132,7 +132,7 @@ func (v *view) addNodes(f *followed, o *snapshot.Object) {
 	f.Nodes = head(all, nodesShown)
 	f.MoreNodes = len(all) - len(f.Nodes)
 	for i := range f.Nodes {
-		f.Nodes[i].With = abbreviate(f.Nodes[i].With)
+		f.Nodes[i].With = firstNames(f.Nodes[i].With)
 	}
 }
 
@@ -169,7 +169,7 @@ func (v *view) addRules(f *followed, refs []snapshot.Ref) {
 // rulePath returns the hops of all requests that a section describes.
 func (v *view) rulePath(s plan.Section, counted []backendRow) []hop {
 	route, chains := s.Nodes()
-	path := []hop{{Title: "Listener", Lines: abbreviate(s.On)}, {Title: hostTitle, Lines: abbreviate(s.Hosts)},
+	path := []hop{{Title: "Listener", Lines: firstNames(s.On)}, {Title: hostTitle, Lines: firstNames(s.Hosts)},
 		guardsHop(guards(chains, route)), {Title: "Route", Lines: []string{s.Match}}}
 	if len(s.Hosts) == 0 {
 		path[1].Note = "any"

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 )
 
 // section bounds a list. The overview has its first rows, and its own view has pages, whose number is in the parameter pageKey.
@@ -189,8 +191,8 @@ func (v *view) someLinks(section string, all []source) someLinks {
 	return l
 }
 
-// abbreviate returns the first names, and a count of the others.
-func abbreviate(all []string) []string {
+// firstNames returns the first names, and a count of the others.
+func firstNames(all []string) []string {
 	if more := len(all) - linksShown; more > 1 {
 		return append(slices.Clone(all[:linksShown]), strconv.Itoa(more)+" more")
 	}
@@ -200,18 +202,18 @@ func abbreviate(all []string) []string {
 // Names returns a list of names, which the overview abbreviates.
 func (v *view) Names(all []string) []string {
 	if v.View == "" {
-		return abbreviate(all)
+		return firstNames(all)
 	}
 	return all
 }
 
-// briefLength is the number of characters in about two lines.
+// briefLength is the number of bytes in about two lines.
 const briefLength = 200
 
 // Brief returns a message, which the overview abbreviates.
 func (v *view) Brief(text string) string {
-	if characters := []rune(text); v.View == "" && len(characters) > briefLength {
-		return string(characters[:briefLength]) + "…"
+	if v.View == "" {
+		return abbreviate.Text(text, briefLength)
 	}
 	return text
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 )
 
 // Coverage states how much of the input was checked. A route is one object, such as an HTTPRoute, an Ingress or a Mapping.
@@ -61,7 +61,7 @@ func (c *Coverage) Incomplete() string {
 		}
 	}
 	const most = 3
-	text := "INCOMPLETE: not checked: " + reportformat.Abbreviate(names, ", ", most)
+	text := "INCOMPLETE: not checked: " + abbreviate.List(names, ", ", most)
 	var counts []string
 	if routes > 0 {
 		counts = append(counts, "about "+Count(routes, "route"))

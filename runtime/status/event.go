@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 )
 
 // notice is the content of a Warning Event. The zero value means the Normal Event of an object without a failure.
@@ -128,9 +128,7 @@ func (w *Writer) newEvent(o *unstructured.Unstructured, n notice) *unstructured.
 	if n.reason != "" {
 		kind, reason, message = "Warning", n.reason, n.message
 	}
-	if len(message) > 1024 { // the limit in the Kubernetes API reference, Event v1
-		message = strings.ToValidUTF8(message[:1000], "") + "…"
-	}
+	message = abbreviate.Text(message, 1024-len(abbreviate.Ellipsis)) // the limit in the Kubernetes API reference, Event v1
 	namespace := o.GetNamespace()
 	if namespace == "" {
 		namespace = metav1.NamespaceDefault // holds the Events of cluster-scoped objects

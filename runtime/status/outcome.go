@@ -4,10 +4,9 @@
 package status
 
 import (
-	"unicode/utf8"
-
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -124,12 +123,5 @@ func join(text, more string) string {
 	if text != "" {
 		more = text + "; " + more
 	}
-	if len(more) <= maxMessageBytes {
-		return more
-	}
-	cut := maxMessageBytes - len("…")
-	for cut > 0 && !utf8.RuneStart(more[cut]) {
-		cut--
-	}
-	return more[:cut] + "…"
+	return abbreviate.Text(more, maxMessageBytes-len(abbreviate.Ellipsis))
 }

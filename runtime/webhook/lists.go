@@ -8,8 +8,8 @@ import (
 
 	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
-	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -85,4 +85,4 @@ func routesOfAffectedPolicies(p *ir.Program, others []snapshot.Diagnostic) (rout
 	return slices.Compact(routes)
 }
 
-func abridge(names []string) string { return reportformat.Abbreviate(names, ", ", maxRemovedObjects) }
+func abridge(names []string) string { return abbreviate.List(names, ", ", maxRemovedObjects) }

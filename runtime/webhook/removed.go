@@ -8,8 +8,8 @@ import (
 	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/runtime/compare"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
-	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -70,7 +70,7 @@ func summarizeRemovals(before *translators.Result, removals []access.Removal, pr
 	if len(routes) == 1 {
 		return prefix + example.String()
 	}
-	return fmt.Sprintf("%d routes of %s; for example, %s", len(routes), reportformat.Abbreviate(objects, ", ", maxRemovedObjects), example)
+	return fmt.Sprintf("%d routes of %s; for example, %s", len(routes), abbreviate.List(objects, ", ", maxRemovedObjects), example)
 }
 
 // takeDenial removes the denial of an object from the outcome of an exception's edit, and returns it as the end of a line.

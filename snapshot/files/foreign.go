@@ -13,6 +13,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
 )
@@ -187,7 +188,7 @@ func skipped(files map[string]*fileContent) []snapshot.Diagnostic {
 	case n == 1:
 		add(snapshot.GroupKind{}, "1 file ("+names[0]+")")
 	case n > 1:
-		add(snapshot.GroupKind{}, fmt.Sprintf("%d files (%s)", n, abbreviate(slices.Compact(names), 3)))
+		add(snapshot.GroupKind{}, fmt.Sprintf("%d files (%s)", n, abbreviate.List(slices.Compact(names), ", ", 3)))
 	}
 	return out
 }
@@ -207,15 +208,7 @@ func Summarize(ds []snapshot.Diagnostic) []snapshot.Diagnostic {
 			rest = append(rest, d)
 		}
 	}
-	all := abbreviate(parts, 8)
+	all := abbreviate.List(parts, ", ", 8)
 	summary := snapshot.Diagnostic{Severity: snapshot.Info, Code: codeNotRead, Message: skippedPrefix + all, Detail: all}
 	return slices.Insert(rest, 0, summary)
-}
-
-// abbreviate joins the first items of a list and counts the rest.
-func abbreviate(items []string, limit int) string {
-	if len(items) <= limit {
-		return strings.Join(items, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(items[:limit], ", "), len(items)-limit)
 }

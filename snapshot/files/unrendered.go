@@ -13,6 +13,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
 )
 
@@ -204,7 +205,7 @@ func (r *repository) unrenderedNote(owner string, omitted, users []string) snaps
 		Code:     Unrendered,
 		Position: snapshot.Position{File: owner},
 		Digest:   r.fingerprint(owner, users),
-		Message:  what + " are not checked until they are rendered: " + abbreviate(omitted, 5),
+		Message:  what + " are not checked until they are rendered: " + abbreviate.List(omitted, ", ", 5),
 		Help:     "run: " + command,
 	}
 }

@@ -8,10 +8,11 @@ import (
 	"io"
 	"slices"
 	"strconv"
-	"strings"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 )
 
 // yamlConverter converts a YAML document to JSON, by way of the syntax tree of go.yaml.in/yaml.
@@ -265,10 +266,7 @@ func describeNode(n *yaml.Node) string {
 	case yaml.SequenceNode:
 		return "[...]"
 	}
-	if len(n.Value) > 40 {
-		return strings.ToValidUTF8(n.Value[:40], "") + "..."
-	}
-	return n.Value
+	return abbreviate.Text(n.Value, 40)
 }
 
 func describeDistance(lines int) string {

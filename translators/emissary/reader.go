@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 	"github.com/chancery-gateway/chancery/snapshot/jsonerror"
 )
 
@@ -178,8 +179,5 @@ func formatValue(v any) string {
 	if err != nil {
 		return fmt.Sprintf("%v", v)
 	}
-	if len(text) > 60 {
-		return string(text[:60]) + "..."
-	}
-	return string(text)
+	return abbreviate.Text(string(text), 60)
 }

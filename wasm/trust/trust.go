@@ -21,6 +21,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 	"github.com/chancery-gateway/chancery/snapshot/jsonerror"
 	"github.com/chancery-gateway/chancery/wasm/fault"
 )
@@ -183,7 +184,8 @@ func (r *Root) Verify(text []byte, want Statement, now time.Time) ([]string, err
 		{"version", said.Version, want.Version}, {"manifest", said.Manifest, want.Manifest},
 	} {
 		if part.said != part.is {
-			return nil, fault.New(fault.Signature, "the signature is for %s %q; the module's is %q", part.what, clip(part.said), clip(part.is))
+			const format = "the signature is for %s %q; the module's is %q"
+			return nil, fault.New(fault.Signature, format, part.what, abbreviate.Text(part.said, maxQuoted), abbreviate.Text(part.is, maxQuoted))
 		}
 	}
 	if now.Before(said.NotBefore) {
@@ -196,7 +198,7 @@ func (r *Root) Verify(text []byte, want Statement, now time.Time) ([]string, err
 		key, known := r.keys[g.Key]
 		switch {
 		case !known:
-			unknown = append(unknown, fmt.Sprintf("%q", clip(g.Key)))
+			unknown = append(unknown, fmt.Sprintf("%q", abbreviate.Text(g.Key, maxQuoted)))
 		case !ed25519.Verify(key, said.message(g.Key), g.Signature):
 			return nil, fault.New(fault.Signature, "the signature of key %s is invalid", g.Key)
 		case !slices.Contains(by, g.Key):
@@ -212,8 +214,6 @@ func (r *Root) Verify(text []byte, want Statement, now time.Time) ([]string, err
 	}
 	return by, nil
 }
-
-func clip(s string) string { return s[:min(len(s), 100)] }
 
 // LoadRoot reads every public key (PEM, "PUBLIC KEY") of a folder's .pem and .pub files.
 func LoadRoot(dir string, required int) (*Root, error) {
@@ -290,3 +290,6 @@ func ParsePrivateKey(text []byte) (ed25519.PrivateKey, error) {
 	}
 	return private, nil
 }
+
+// maxQuoted is the number of bytes of a signature's field that an error quotes.
+const maxQuoted = 100

@@ -30,6 +30,8 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/structpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 )
 
 // Resource names of the validator. Units are sent under the probe names instead of their own.
@@ -229,9 +231,7 @@ func cleanErrorText(text string) string {
 	if strings.Contains(text, "PRIVATE KEY") {
 		return "(Envoy's message is omitted because it contains a private key)"
 	}
-	if len(text) > 2000 {
-		text = strings.ToValidUTF8(text[:2000], "") + " ..."
-	}
+	text = abbreviate.Text(text, 2000)
 	if text == "" {
 		text = "rejected without an error message"
 	}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 )
 
 // CheckFormat checks the %COMMANDS% of a header value or log format (Envoy docs: configuration/advanced/substitution_formatter).
@@ -74,12 +76,7 @@ func checkCommand(text string) (int, error) {
 }
 
 // Clip shortens a text for an error message.
-func Clip(text string) string {
-	if len(text) > 30 {
-		return text[:30] + "..."
-	}
-	return text
-}
+func Clip(text string) string { return abbreviate.Text(text, 30) }
 
 // commands are Envoy's substitution commands; true for those that need an argument.
 var commands = map[string]bool{

@@ -15,6 +15,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/runtime/webhook"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 )
@@ -90,11 +91,7 @@ const (
 func (r *admissionResponse) limitWarnings() {
 	total := 0
 	for i, text := range r.Warnings {
-		text = asHeaderText(text)
-		r.Warnings[i] = text
-		if len(text) > maxWarningBytes {
-			r.Warnings[i] = strings.ToValidUTF8(text[:maxWarningBytes], "") + "…"
-		}
+		r.Warnings[i] = abbreviate.Text(asHeaderText(text), maxWarningBytes)
 		left := len(r.Warnings) - i
 		if total += len(r.Warnings[i]); total > maxWarningTotal || i == maxWarnings-1 && left > 1 {
 			r.Warnings = append(r.Warnings[:i], fmt.Sprintf("and %d more warnings; `chancery check` shows all", left))
@@ -121,10 +118,7 @@ func (r *admissionResponse) reject(message string) {
 	} else {
 		message = r.Status.Message + "\n" + message
 	}
-	if len(message) > maxMessageBytes {
-		message = strings.ToValidUTF8(message[:maxMessageBytes], "") + "…"
-	}
-	r.Status.Message = message
+	r.Status.Message = abbreviate.Text(message, maxMessageBytes)
 }
 
 // warn adds a warning, unless it is a duplicate.

@@ -3,9 +3,9 @@ package brake
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 )
 
 // This file words the diagnostics about held changes.
@@ -30,16 +30,11 @@ func (b *Brake) describe(m *measurement) string {
 
 // nameRoutes lists the first of the sorted objects, each once.
 func nameRoutes(stopped []snapshot.Ref) string {
-	objects := slices.Compact(slices.Clone(stopped))
 	var names []string
-	for _, ref := range objects[:min(len(objects), maxNamedRoutes)] {
+	for _, ref := range slices.Compact(slices.Clone(stopped)) {
 		names = append(names, ref.String())
 	}
-	list := strings.Join(names, ", ")
-	if more := len(objects) - len(names); more > 0 {
-		return fmt.Sprintf("%s and %d more", list, more)
-	}
-	return list
+	return abbreviate.List(names, ", ", maxNamedRoutes)
 }
 
 // confirmation returns the instruction for confirming a change. other names the objects that can carry the annotation in place of

@@ -6,6 +6,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/page"
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 )
 
 // These bound the text of the incidents.
@@ -18,12 +19,8 @@ func writeIncidents(w io.Writer, incidents []page.Incident) {
 	}
 	fmt.Fprintln(w, "requests that fail or are at risk")
 	for _, x := range incidents[:min(len(incidents), maxIncidents)] {
-		message := x.Message
-		if characters := []rune(message); len(characters) > maxIncidentLength {
-			message = string(characters[:maxIncidentLength]) + "…"
-		}
-		reportformat.Linef(w, "  %s: %s", x.Kind, message)
-		reportformat.Linef(w, "      affects %s", reportformat.Abbreviate(x.Routes, ", ", maxIncidentRoutes))
+		reportformat.Linef(w, "  %s: %s", x.Kind, abbreviate.Text(x.Message, maxIncidentLength))
+		reportformat.Linef(w, "      affects %s", abbreviate.List(x.Routes, ", ", maxIncidentRoutes))
 	}
 	if more := len(incidents) - maxIncidents; more > 0 {
 		fmt.Fprintf(w, "  and %d more; --format json lists all\n", more)

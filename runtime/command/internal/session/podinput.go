@@ -12,9 +12,9 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/find"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gap"
-	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/wasm"
 	"github.com/chancery-gateway/chancery/wasm/source"
@@ -102,7 +102,7 @@ func (sess *Session) addPodPolicies(c *input.Cluster, pods *podinput.Input) {
 		const most = 20
 		note.Message = "the gateway runs with --policies, and those policies were not checked"
 		if len(names) > 0 {
-			note.Message += ": " + reportformat.Abbreviate(names, ", ", most)
+			note.Message += ": " + abbreviate.List(names, ", ", most)
 		}
 		c.Unseen = append(c.Unseen, note)
 		c.LacksAllPackages = true

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 )
 
@@ -40,7 +40,7 @@ func Briefs(changes []Change) (briefs []Brief) {
 		}
 		b.Hosts = slices.Compact(slices.Sorted(slices.Values(b.Hosts)))
 		if len(b.Hosts) > 1 {
-			lines = append(lines, "hosts: "+reportformat.Abbreviate(b.Hosts, ", ", maxBriefHosts))
+			lines = append(lines, "hosts: "+abbreviate.List(b.Hosts, ", ", maxBriefHosts))
 		}
 		if g.CountsBecause != "" && g.CountsBecause != hostIsNew {
 			lines = append(lines, "a new path is listed here because "+g.CountsBecause)
@@ -159,11 +159,11 @@ func (c Change) guardsInWords() string {
 	missing := slices.DeleteFunc(slices.Clone(c.AssumedGateways), func(ref snapshot.Ref) bool { return ref.Kind == "Listener" })
 	switch {
 	case len(c.AssumedGateways) > 0:
-		return guards + " on the route; " + cmp.Or(abbreviate(missing), "its gateway") + " is not in the input, so its guards are unknown"
+		return guards + " on the route; " + cmp.Or(firstItems(missing), "its gateway") + " is not in the input, so its guards are unknown"
 	case len(c.Gateways) == 0:
 		return guards
 	case len(c.RemainingGuards) > 0:
-		return guards + "; served by " + abbreviate(c.Gateways)
+		return guards + "; served by " + firstItems(c.Gateways)
 	}
-	return guards + " at " + abbreviate(c.Gateways)
+	return guards + " at " + firstItems(c.Gateways)
 }

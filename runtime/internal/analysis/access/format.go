@@ -61,7 +61,7 @@ func (c Change) servedBy() string {
 			all = append(all, ref.String()+" (assumed, because it is not in the input)")
 		}
 	}
-	return abbreviate(all)
+	return firstItems(all)
 }
 
 // String describes the change in one line.
@@ -72,14 +72,14 @@ func (e Edit) String() string {
 	if len(e.Fields) == 0 {
 		return e.Object.String() + " is " + e.Change
 	}
-	return abbreviateStart(e.Fields, len(e.Fields)+e.MoreFields) + " of " + e.Object.String()
+	return firstItemsOfStart(e.Fields, len(e.Fields)+e.MoreFields) + " of " + e.Object.String()
 }
 
-// abbreviate joins the first items of a list, and counts the rest.
-func abbreviate[T any](list []T) string { return abbreviateStart(list, len(list)) }
+// firstItems joins the first items of a list, and counts the rest.
+func firstItems[T any](list []T) string { return firstItemsOfStart(list, len(list)) }
 
-// abbreviateStart is abbreviate for the start of a list whose whole length is total.
-func abbreviateStart[T any](list []T, total int) string {
+// firstItemsOfStart is firstItems for the start of a list whose whole length is total.
+func firstItemsOfStart[T any](list []T, total int) string {
 	const most = 5
 	text := joined(list[:min(most, len(list))], func(x T) string { return fmt.Sprint(x) })
 	if total > most {
@@ -150,7 +150,7 @@ func Describe(changes []Change, causes func(Change) []string) (all []Description
 		for _, other := range c.distinctOthers() {
 			examples = append(examples, other.example())
 		}
-		d.Examples = abbreviate(examples)
+		d.Examples = firstItems(examples)
 		all = append(all, d)
 	}
 	return all

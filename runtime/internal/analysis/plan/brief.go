@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 )
 
 // This file shortens the paragraphs for the comment of a pull request.
@@ -167,11 +167,11 @@ func briefOf(changes []Change, isWidened bool, isCommonSource map[snapshot.Ref]b
 	scopesLines := isWidened && hasNarrowerMatch
 	b.Heading, b.Lines = paragraphText(changes, scopesLines)
 	_, b.SharedLines = paragraphText(shared, scopesLines)
-	b.Positions = reportformat.Abbreviate(slices.CompactFunc(positions.sorted(), areInOneFile), ", ", maxNames)
+	b.Positions = abbreviate.List(slices.CompactFunc(positions.sorted(), areInOneFile), ", ", maxNames)
 	if b.IsMove && len(peers) > 0 {
-		b.Heading += ", replaced by " + reportformat.Abbreviate(peers.sorted(), ", ", maxNames)
+		b.Heading += ", replaced by " + abbreviate.List(peers.sorted(), ", ", maxNames)
 	} else if len(peers) > 0 {
-		b.Heading += ", which replaces " + reportformat.Abbreviate(peers.sorted(), ", ", maxNames)
+		b.Heading += ", which replaces " + abbreviate.List(peers.sorted(), ", ", maxNames)
 	}
 	return b
 }

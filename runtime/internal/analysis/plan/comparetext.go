@@ -9,6 +9,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 )
 
 const (
@@ -144,8 +145,8 @@ func joinRules(changes []Change) (joined []Change) {
 // scope names the matches of a change to one object, and its hosts if the paragraph has more.
 func (c *Change) scope(whole Subject) string {
 	s := c.subjects()[0]
-	scope := reportformat.Abbreviate(s.Matches, "; ", maxNames)
-	hosts := reportformat.Abbreviate(s.Hosts, ", ", maxNames)
+	scope := abbreviate.List(s.Matches, "; ", maxNames)
+	hosts := abbreviate.List(s.Hosts, ", ", maxNames)
 	switch {
 	case len(s.Hosts) == len(whole.Hosts):
 		return scope
@@ -212,16 +213,16 @@ func (c *Change) heading() string {
 	case len(subjects) == 1:
 		return subjects[0].String()
 	case c.Listeners != nil:
-		return fmt.Sprintf("Listeners of %d objects: %s", len(names), reportformat.Abbreviate(names, ", ", maxNames))
+		return fmt.Sprintf("Listeners of %d objects: %s", len(names), abbreviate.List(names, ", ", maxNames))
 	case len(c.Teams) == 1:
-		return fmt.Sprintf("%d routes of team %s: %s", len(names), c.Teams[0], reportformat.Abbreviate(names, ", ", maxNames))
+		return fmt.Sprintf("%d routes of team %s: %s", len(names), c.Teams[0], abbreviate.List(names, ", ", maxNames))
 	}
-	return fmt.Sprintf("%d routes of %d teams: %s", len(names), len(c.Teams), reportformat.Abbreviate(names, ", ", maxNames))
+	return fmt.Sprintf("%d routes of %d teams: %s", len(names), len(c.Teams), abbreviate.List(names, ", ", maxNames))
 }
 
 // String returns a text such as "HTTPRoute/shop/web (shop.example.com, path /cart)".
 func (s Subject) String() string {
-	parts := []string{reportformat.Abbreviate(s.Hosts, ", ", maxNames), reportformat.Abbreviate(s.Matches, "; ", maxNames)}
+	parts := []string{abbreviate.List(s.Hosts, ", ", maxNames), abbreviate.List(s.Matches, "; ", maxNames)}
 	parts = slices.DeleteFunc(parts, func(part string) bool { return part == "" })
 	name := strings.TrimSpace(s.Change + " " + s.Object.String())
 	if len(parts) == 0 {
@@ -269,7 +270,7 @@ func (c *Change) line() string {
 }
 
 func (c *Change) values() string {
-	added, removed := reportformat.Abbreviate(c.Added, ", ", maxItems), reportformat.Abbreviate(c.Removed, ", ", maxItems)
+	added, removed := abbreviate.List(c.Added, ", ", maxItems), abbreviate.List(c.Removed, ", ", maxItems)
 	switch {
 	case c.showsOnlyAfter:
 		return cmp.Or(added, c.After)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/report"
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 )
 
 // These bound the texts of one change. JSON and the diagnostics page have all items.
@@ -67,11 +68,7 @@ func (e *Excerpt) add(item Item) {
 }
 
 func shorten(text string) string {
-	text = reportformat.SingleLine(text)
-	if characters := []rune(text); len(characters) > maxItemLength {
-		return string(characters[:maxItemLength]) + "…"
-	}
-	return text
+	return abbreviate.Text(reportformat.SingleLine(text), maxItemLength)
 }
 
 // String returns a text such as "HTTPRoute/shop/web, HTTPRoute/shop/api and 3 more".

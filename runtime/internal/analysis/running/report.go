@@ -12,6 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 	"github.com/chancery-gateway/chancery/translators"
 )
 
@@ -236,7 +237,7 @@ func (r *Report) Details() string {
 	}
 	var b strings.Builder
 	for _, c := range r.Changes {
-		reportformat.Linef(&b, "  ~ %-*s    %s", width, c.text(), reportformat.Abbreviate(c.Objects, ", ", maxNames))
+		reportformat.Linef(&b, "  ~ %-*s    %s", width, c.text(), abbreviate.List(c.Objects, ", ", maxNames))
 		for _, text := range c.Errors[:min(len(c.Errors), maxNames)] {
 			reportformat.Linef(&b, "      error in %s", text)
 		}
@@ -246,7 +247,7 @@ func (r *Report) Details() string {
 		for _, d := range r.Drains {
 			names = append(names, d.Listener)
 		}
-		reportformat.Linef(&b, "  ! connections drain on %s: %s", report.Count(len(names), "listener"), reportformat.Abbreviate(names, ", ", maxNames))
+		reportformat.Linef(&b, "  ! connections drain on %s: %s", report.Count(len(names), "listener"), abbreviate.List(names, ", ", maxNames))
 	}
 	for _, text := range r.Unread[:min(len(r.Unread), maxNames)] {
 		reportformat.Linef(&b, "  ! not read: %s", text)

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/certnames"
-	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/simulator"
 )
@@ -43,7 +43,7 @@ func (t *Tracker) addLostHosts(found incidentRoutes, routes map[snapshot.Ref]*sn
 			advice = "check Secret " + key.secret.Namespace + "/" + key.secret.Name + " and the references to it"
 		}
 		const maxNamed = 3
-		named := reportformat.Abbreviate(hosts, ", ", maxNamed)
+		named := abbreviate.List(hosts, ", ", maxNamed)
 		found.add(IncidentLostHost, "the certificate no longer names "+named+", so clients that check the name reject it; "+advice, key.route)
 	}
 }

@@ -17,14 +17,6 @@ func SingleLine(text string) string {
 	return strings.TrimSpace(strings.Join(strings.FieldsFunc(text, unicode.IsControl), " "))
 }
 
-// Abbreviate joins the first items and counts the rest, as in "a, b and 3 more".
-func Abbreviate(items []string, separator string, most int) string {
-	if len(items) <= most {
-		return strings.Join(items, separator)
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(items[:most], separator), len(items)-most)
-}
-
 // Linef writes one line of a report. Control characters become spaces, so that the text of an object cannot add a line.
 func Linef(w io.Writer, format string, args ...any) {
 	line := fmt.Sprintf(format, args...)
