@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -173,7 +172,6 @@ func rootCommand(env *cli.Env) *cobra.Command {
 	root.SuggestionsMinimumDistance = 2
 	settings.AddFlags(root.PersistentFlags())
 	root.SetUsageTemplate(usageTemplate(root.UsageTemplate()))
-	root.SetHelpTemplate(strings.Replace(root.HelpTemplate(), "{{. |", "{{wrapText . |", 1))
 	root.SetGlobalNormalizationFunc(root.PersistentFlags().GetNormalizeFunc()) // for the settings' other names
 	root.SetFlagErrorFunc(cli.FlagError)
 	root.SetVersionTemplate("chancery {{.Version}}\n")

@@ -12,7 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/settings"
 )
 
-// helpWidth is the column at which descriptions wrap.
+// helpWidth is the column at which the descriptions of flags wrap. A command's Long text has its own line breaks.
 const helpWidth = 120
 
 // settingsPointer replaces the list of settings in the help of the commands that do not serve.
@@ -33,7 +33,6 @@ var tasks = []struct {
 func init() {
 	cobra.AddTemplateFunc("settingsUsage", settingsUsage)
 	cobra.AddTemplateFunc("flagsUsage", flagsUsage)
-	cobra.AddTemplateFunc("wrapText", wrapText)
 	cobra.AddTemplateFunc("inTaskOrder", inTaskOrder)
 }
 
@@ -194,24 +193,4 @@ func listsSetting(c *cobra.Command, d *settings.Definition) bool {
 		return !slices.Contains(strings.Fields(unlisted), d.FlagName())
 	}
 	return slices.Contains(strings.Fields(listedSettings[command]), d.FlagName())
-}
-
-// wrapText breaks the lines that exceed helpWidth. The rest of a line joins the next one if that continues its sentence.
-func wrapText(text string) string {
-	lines := strings.Split(text, "\n")
-	for i := 0; i < len(lines); i++ {
-		line := lines[i]
-		space := strings.LastIndexByte(line[:min(len(line), helpWidth)], ' ')
-		if len(line) <= helpWidth || space < 0 {
-			continue
-		}
-		lines[i] = line[:space]
-		continues := i+1 < len(lines) && strings.IndexFunc(lines[i+1], unicode.IsLower) == 0
-		if continues {
-			lines[i+1] = line[space+1:] + " " + lines[i+1]
-		} else {
-			lines = slices.Insert(lines, i+1, line[space+1:])
-		}
-	}
-	return strings.Join(lines, "\n")
 }

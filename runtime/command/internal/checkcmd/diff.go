@@ -32,14 +32,19 @@ func diffCommand(sess *session.Session) *cobra.Command {
 		Short: "Compare two inputs and show which connections would drain",
 		Long: `Compiles both inputs and prints the differences by object, setting, route and Envoy resource.
 Each changed setting has its old value, its new value and its source. Values that can be credentials are hidden.
-It also shows which listeners or filter chains Envoy would drain. Edits of routes, endpoints, clusters and certificates drain nothing.
+It also shows which listeners or filter chains Envoy would drain. Edits of routes, endpoints, clusters and certificates
+drain nothing.
 
-With --access, prints the requests that B lets through more easily than A, each with an example and the responsible edit.
-The exit code is then 1 if access widens or may widen, 2 if the edit depends on input that could not be checked, and 0 otherwise.
+With --access, prints the requests that B lets through more easily than A, each with an example and the responsible
+edit.
+The exit code is then 1 if access widens or may widen, 2 if the edit depends on input that could not be checked, and 0
+otherwise.
 --allow-unchecked accepts such input.
 
-With --running FILE, shows what an upgrade to this binary changes. It compares Envoy's /config_dump, or an earlier release's
-"compile --emit ads", with the configuration that PATH... or --cluster compiles to. The exit code is 2 if FILE is incomplete.
+With --running FILE, shows what an upgrade to this binary changes. It compares Envoy's /config_dump, or an earlier
+release's
+"compile --emit ads", with the configuration that PATH... or --cluster compiles to. The exit code is 2 if FILE is
+incomplete.
 FILE contains credentials, so pipe it instead of saving it.`,
 		Example: `  chancery diff manifests/ manifests-new/
   git show main:shop.yaml | chancery diff - shop.yaml

@@ -47,8 +47,8 @@ Envoy resources generated from the object.
 With only a diagnostic code, prints its cause and fix.
 Without PATH, it reads the working directory with --discover. --environment selects one of several environments.
 
-Lines that start with "problem:" give the reason why a route fails closed or not served, and report a Service that is missing
-or has no ready endpoints. For a 404, they name the nearest paths or hosts.
+Lines that start with "problem:" give the reason why a route fails closed or not served, and report a Service that is
+missing or has no ready endpoints. For a 404, they name the nearest paths or hosts.
 If --cluster can read only some namespaces, the verdict and these lines come first.
 
 Header values, URL queries and bodies can be credentials, so only --show-values and --format test print them.`,

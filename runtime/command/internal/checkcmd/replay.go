@@ -37,10 +37,11 @@ func replayCommand(in *discover.Reader) *cobra.Command {
 would fail, be rejected, be rerouted or be newly allowed, grouped by cause. It sends no request.
 
 The log is one of Chancery's, Emissary's or ingress-nginx's. A custom format of ingress-nginx needs --nginx-log-format.
-With --base, the command compares with the commit that wrote the log, and also finds new authentication or a changed rewrite.
+With --base, the command compares with the commit that wrote the log, and also finds new authentication or a changed
+rewrite.
 
-Exit codes: 0 no line changes, 1 a line changes, 2 no line is decided, most served lines are not, a served request needs the host
-that the log lacks, or a log cannot be read.`,
+Exit codes: 0 no line changes, 1 a line changes, 2 no line is decided, most served lines are not, a served request
+needs the host that the log lacks, or a log cannot be read.`,
 		Example: `  chancery replay manifests/ --log access.log --base origin/main
   kubectl logs -n chancery deployment/chancery | chancery replay --cluster --log -
   chancery replay manifests/ --policies guardrails/ --log monday.log.gz --log tuesday.log.gz --format markdown`,

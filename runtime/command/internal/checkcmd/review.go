@@ -32,7 +32,8 @@ func reviewCommand(sess *session.Session) *cobra.Command {
 failed route tests, edits of gateways and load balancers that it cannot compare, changed rules and changed routes.
 For each setting of a route that changes, it prints the old value, the new value and the source.
 
-PATH defaults to the working directory. Its clusters, overlays and charts are rendered, and each environment is compared.
+PATH defaults to the working directory. Its clusters, overlays and charts are rendered, and each environment is
+compared.
 
 chancery.yaml, --policies and --modules come from the tip of REF, so that a change cannot relax its own review.
 Unless they are set, review follows Flux and Argo CD, assumes the chart's installation, adopts the classes of other

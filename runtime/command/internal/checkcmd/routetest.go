@@ -39,7 +39,8 @@ expect has one or more of route, backend, backends, path, status, location and r
 
 Without PATH, it reads the working directory with --discover. A test then runs in each environment that has its host.
 
-Exit codes: 0 all passed, 1 a test failed, 2 a result cannot be predicted (undecided), a test file is invalid, or there are no tests.`,
+Exit codes: 0 all passed, 1 a test failed, 2 a result cannot be predicted (undecided), a test file is invalid, or there
+are no tests.`,
 		Example: `  chancery test manifests/ --tests tests/
   chancery test -k overlays/production --tests routes.yaml --coverage
   chancery test manifests/ --tests tests/ --format junit > routes.xml

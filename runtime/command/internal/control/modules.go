@@ -21,7 +21,7 @@ func ModuleActionCommand(env *cli.Env, name, short string) *cobra.Command {
 	return &cobra.Command{
 		Use:     name + " NAME",
 		Short:   short,
-		Long:    short + " on this machine (see --health-port). \"chancery status\" lists the names.",
+		Long:    short + " on this machine (see --health-port).\n\"chancery status\" lists the names.",
 		Example: "  chancery module " + name + " team-header",
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) != 1 {

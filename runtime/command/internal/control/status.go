@@ -28,8 +28,9 @@ func StatusCommand(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "status",
 		Short: "Show the failures, recent changes, proxies, policies and translators of a running Chancery",
-		Long: `Starts with the causes that fail or endanger requests now, as the diagnostics page does. Then shows how full Envoy's heap is,
-the Envoy proxies with the versions of each resource type that they accepted or rejected, and the recent changes.
+		Long: `Starts with the causes that fail or endanger requests now, as the diagnostics page does. Then shows how full Envoy's
+heap is, the Envoy proxies with the versions of each resource type that they accepted or rejected, and the recent
+changes.
 It asks the local Chancery process (see --health-port), which in split mode must be a control plane pod.
 With --cluster, lists every replica and its configuration hash instead.`,
 		Example: `  chancery status

@@ -25,7 +25,8 @@ func inspectCommand(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "inspect MODULE",
 		Short: "Show a translator's manifest and permissions without running it",
-		Long: `Prints name, version, digest, ABI, what the module reads and writes, its limits, imports and exports, and whether it can be metered.
+		Long: `Prints name, version, digest, ABI, what the module reads and writes, its limits, imports and exports, and whether it
+can be metered.
 MODULE can also be a file with a Translator that has source.rego, which is then compiled.`,
 		Example: `  chancery module inspect module.wasm
   chancery module inspect module.wasm --format json`,

@@ -28,8 +28,10 @@ func Command(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "module",
 		Short: "Inspect, run and test translators; create and sign Wasm modules",
-		Long: `A translator is a Wasm module or Rego rules. It changes the compiled configuration, within the scope that it was granted.
-A Wasm module can also translate custom kinds. Put it in the --modules directory, or refer to it from a Translator object.
+		Long: `A translator is a Wasm module or Rego rules. It changes the compiled configuration, within the scope that it was
+granted.
+A Wasm module can also translate custom kinds. Put it in the --modules directory, or refer to it from a Translator
+object.
 Write Rego in the Translator's source.rego. Chancery loads both without a restart.`,
 		Example: `  chancery module new pages && cd pages && make
   chancery module inspect module.wasm

@@ -66,14 +66,17 @@ func runCommand(sess *session.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "run MODULE --from PATH",
 		Short: "Run a translator on manifests and show its changes",
-		Long: `Compiles the manifests with and without the translator. Prints each field that it wrote, with the reason and the old and new value. It also prints
-the objects that it generated, its diagnostics, its resource usage, and the differences as "chancery diff" does.
+		Long: `Compiles the manifests with and without the translator. Prints each field that it wrote, with the reason and the old
+and new value. It also prints the objects that it generated, its diagnostics, its resource usage, and the differences
+as "chancery diff" does.
 It is granted everything that its manifest requests, unless --translator is set.
 Text that the Wasm module prints goes to standard error.
 
-With --format yaml, it prints only the generated objects, as manifests. Rejected and denied objects are missing, so check the exit code.
+With --format yaml, it prints only the generated objects, as manifests. Rejected and denied objects are missing, so
+check the exit code.
 
-MODULE can also be a file with a Translator that has source.rego. --format input then prints the input of its rules for each item.`,
+MODULE can also be a file with a Translator that has source.rego. --format input then prints the input of its rules for
+each item.`,
 		Example: `  chancery module run module.wasm --from manifests/
   chancery module run module.wasm --from manifests/ --format yaml > generated.yaml
   chancery module run translator.yaml --from manifests/ --format input
@@ -241,7 +244,8 @@ func benchCommand(sess *session.Session) *cobra.Command {
 		Use:   "bench MODULE --from PATH",
 		Short: "Measure a Wasm module's time, fuel and memory",
 		Long: `Runs the Wasm module on every unit of the manifests and prints the maximum and total time, fuel and memory.
-For the slowest unit, it compares the best times with Chancery's metering, with wazero's cancellation checks, and with neither.`,
+For the slowest unit, it compares the best times with Chancery's metering, with wazero's cancellation checks, and with
+neither.`,
 		Example: `  chancery module bench module.wasm --from manifests/
   chancery module bench module.wasm --from manifests/ --rounds 100 --format json`,
 		Args: oneModule,

@@ -91,7 +91,8 @@ func updateSDKCommand(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "update-sdk [DIR]",
 		Short: "Update a Wasm module project's copy of the SDK",
-		Long: `Replaces the SDK in DIR/chancery with that of this program. DIR defaults to the current directory. Nothing is downloaded.
+		Long: `Replaces the SDK in DIR/chancery with that of this program. DIR defaults to the current directory. Nothing is
+downloaded.
 DIR/chancery/VERSION names the release that the copy is from.`,
 		Example: `  chancery module update-sdk && make clean test`,
 		Args: func(c *cobra.Command, args []string) error {

@@ -66,8 +66,8 @@ func testCommand(sess *session.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "test DIR",
 		Short: "Run a translator's golden tests",
-		Long: `Each directory below DIR with an input.yaml or a request.json is a test case. It runs in two instances of the Wasm module, and
-both results must match want.json. --update rewrites want.json; review the changes before you commit them.
+		Long: `Each directory below DIR with an input.yaml or a request.json is a test case. It runs in two instances of the Wasm
+module, and both results must match want.json. --update rewrites want.json; review the changes before you commit them.
 --update fails for a case in which the Wasm module panics. Text that it prints or logs goes to standard error.
 
   input.yaml     manifests, which are compiled with and without the translator

@@ -32,7 +32,8 @@ POLICIES defaults to --policies. The Policy objects of the input apply too.
 Without --from or --cluster, it audits the working directory with --discover, and needs a policy.
 Each part of the input that could not be checked has a skipped row. --allow-unchecked accepts such parts.
 
-Exit codes: 0 success, 1 an object is denied or has an error, 2 input that was not checked or a usage error, 3 a policy is invalid.`,
+Exit codes: 0 success, 1 an object is denied or has an error, 2 input that was not checked or a usage error, 3 a policy
+is invalid.`,
 		Example: `  chancery policy audit guardrails/
   chancery policy audit guardrails/ --from manifests/
   chancery policy audit guardrails/ --cluster --format html > audit.html`,

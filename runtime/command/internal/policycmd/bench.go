@@ -42,7 +42,8 @@ func benchCommand(sess *session.Session) *cobra.Command {
 		Use:   "bench PATH... --from PATH",
 		Short: "Measure policy evaluation time",
 		Long: `Evaluates the objects in --from several times with an empty cache. Prints the fastest round and each policy's mean time.
---save writes a baseline. --compare exits with 1 if the fastest round is more than --threshold percent slower than the baseline.`,
+--save writes a baseline. --compare exits with 1 if the fastest round is more than --threshold percent slower than the
+baseline.`,
 		Example: `  chancery policy bench guardrails/ --from manifests/ --save base.json
   chancery policy bench guardrails/ --from manifests/ --compare base.json --threshold 20`,
 		Args: func(c *cobra.Command, args []string) error {

@@ -33,9 +33,11 @@ func checkCommand(in *discover.Reader) *cobra.Command {
 		Use:   "check PATH...",
 		Short: "Validate policies and evaluate objects against them",
 		Long: `Parses policies, checks them for forbidden built-in functions, and type-checks them against the input schemas.
-With --from, --discover or --cluster, also reads objects as check does, and reports the policy results and the input that was not checked.
+With --from, --discover or --cluster, also reads objects as check does, and reports the policy results and the input
+that was not checked.
 
-Exit codes: 0 success, 1 an object is denied or has an error, 2 usage error, 3 a policy is invalid, 4 warnings with --fail-on-warning.`,
+Exit codes: 0 success, 1 an object is denied or has an error, 2 usage error, 3 a policy is invalid, 4 warnings with
+--fail-on-warning.`,
 		Example: `  chancery policy check guardrails/
   chancery policy check guardrails/ --from manifests/ --format sarif`,
 		Args: func(c *cobra.Command, args []string) error { return cmp.Or(cli.NeedPaths(c, args), in.SetPaths(from)) },

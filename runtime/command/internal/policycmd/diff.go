@@ -49,8 +49,9 @@ func diffCommand(sess *session.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "diff OLD NEW --from PATH",
 		Short: "Compare the decisions of two sets of policies",
-		Long: `Evaluates the objects in --from with both sets of policies. Prints the changed decisions by tenant, what would answer the
-requests of each removed route, and the changes to the Envoy configuration. Use it before moving a policy from dryrun to warn to deny.
+		Long: `Evaluates the objects in --from with both sets of policies. Prints the changed decisions by tenant, what would answer
+the requests of each removed route, and the changes to the Envoy configuration. Use it before moving a policy from
+dryrun to warn to deny.
 
 Exit codes: 0 no new denials, 1 new denials, 2 usage error, 3 a policy is invalid.`,
 		Example: `  chancery policy diff guardrails/ guardrails-next/ --from manifests/`,

@@ -58,7 +58,8 @@ func signCommand(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "sign DIR --key FILE",
 		Short: "Sign a policy directory",
-		Long: `Signs the policy files in DIR with a private key (PEM, RSA or EC P-256) and writes .signatures.json in OPA's bundle format.
+		Long: `Signs the policy files in DIR with a private key (PEM, RSA or EC P-256) and writes .signatures.json in OPA's bundle
+format.
 With --policy-key, Chancery accepts only signed policies.`,
 		Example: `  chancery policy sign guardrails/ --key private.pem
   tar -C guardrails -czf bundle.tar.gz .

@@ -24,10 +24,11 @@ schemas/NAME.json and library/*.rego to DIR. Existing files with these names are
 
 With --schema DIR/schemas, OPA checks a policy against the schema that its METADATA names, such as schema.route.
 
-For Regal and its editor extensions, it also writes .regal/config.yaml, and an input.json from which they complete the fields
-of input. It never replaces these two files. They apply to the Rego files in DIR and below it.
+For Regal and its editor extensions, it also writes .regal/config.yaml, and an input.json from which they complete the
+fields of input. It never replaces these two files. They apply to the Rego files in DIR and below it.
 
-In a policy directory, pass --editor. Without that flag, keep DIR outside --policies, where the library would be enforced.`,
+In a policy directory, pass --editor. Without that flag, keep DIR outside --policies, where the library would be
+enforced.`,
 		Example: `  chancery policy export --editor guardrails/
   chancery policy export .opa
   opa check --capabilities .opa/capabilities.json --schema .opa/schemas/route.json guardrails/slow.rego

@@ -43,7 +43,8 @@ chancery.dev/expect-mutated holds YAML that the object must contain after all mu
 Coverage counts rules: a rule is covered if a test_* rule evaluates it, or if it has a result for an object.
 The rules in a Policy's rego count only if a test_* rule names or evaluates them.
 
-Exit codes: 0 all passed, 1 a test failed or coverage is below --threshold, 2 usage error or no test ran, 3 a policy is invalid.`,
+Exit codes: 0 all passed, 1 a test failed or coverage is below --threshold, 2 usage error or no test ran, 3 a policy is
+invalid.`,
 		Example: `  chancery policy test guardrails/ --from examples/
   chancery policy test --threshold 90 --format junit guardrails/ > tests.xml
   chancery policy test --run host_owner guardrails/

@@ -12,8 +12,8 @@ import (
 
 // PushHelp ends the help text of the push commands.
 const PushHelp = `
-REFERENCE is REGISTRY/REPOSITORY:TAG. The command prints the reference by digest, which you can sign with cosign and deploy.
-Credentials come from "docker login" or $DOCKER_CONFIG. Use --source-ca for a registry with a private CA.`
+REFERENCE is REGISTRY/REPOSITORY:TAG. The command prints the reference by digest, which you can sign with cosign and
+deploy. Credentials come from "docker login" or $DOCKER_CONFIG. Use --source-ca for a registry with a private CA.`
 
 // Push checks the reference, runs upload and prints its result.
 func Push(env *cli.Env, reference string, upload func(supply.Remote) (string, error)) error {
