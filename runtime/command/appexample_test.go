@@ -16,7 +16,7 @@ import (
 // TestAppExampleRequiresKey serves the input and the Translator of docs/guides/wasm-app.md with the SDK's example.
 func TestAppExampleRequiresKey(t *testing.T) {
 	testenv.Integration(t)
-	guides := guidetest.Read(t, guidesDir)
+	guides := guidetest.ReadAll(t, "../..")
 	setup, guide := guidetest.Find(t, guides, "example-setup"), guidetest.Find(t, guides, "wasm-app")
 	input := guide.File(t, "manifests/app.yaml")
 	for _, name := range []string{"class", "gateway", "service"} {

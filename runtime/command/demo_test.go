@@ -35,7 +35,7 @@ func TestReadme(t *testing.T) {
 	if _, out, errs := call(t, "", "check", "--envoy", "none", d.tourDir); strings.Contains(out+errs, "chancery.yaml") {
 		t.Errorf("chancery.yaml counts as another program's: %s%s", out, errs)
 	}
-	shell.Follow(guidetest.Find(t, guidetest.Read(t, guidesDir), guidetest.IncidentGuide))
+	shell.Follow(guidetest.Find(t, guidetest.ReadAll(t, "../.."), guidetest.IncidentGuide))
 	shell.Follow(guidetest.Find(t, guidetest.Read(t, "../.."), "README"))
 }
 

@@ -201,7 +201,7 @@ func TestHostPolicyDoesNotUncoverDefaultHost(t *testing.T) {
 	}
 }
 
-// The steps of "Roll out a policy" in docs/reference/rollouts.md, with a route that violates the policy throughout.
+// The steps of "Roll out a policy" in docs/guides/guardrails.md, with a route that violates the policy throughout.
 func TestPolicyRollout(t *testing.T) {
 	testenv.Integration(t)
 	rules := func(fields string) string {

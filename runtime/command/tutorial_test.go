@@ -25,13 +25,11 @@ func TestMain(m *testing.M) {
 	os.Exit(Main(os.Args, os.Stdin, os.Stdout, os.Stderr))
 }
 
-const guidesDir = "../../docs/guides"
-
 // TestTutorials follows each guide that needs no cluster. TestClusterGuides in runtime/deploy follows the others.
 func TestTutorials(t *testing.T) {
 	t.Parallel()
 	testenv.Integration(t)
-	guides := slices.DeleteFunc(guidetest.Read(t, guidesDir), (*guidetest.Guide).NeedsCluster)
+	guides := slices.DeleteFunc(guidetest.ReadAll(t, "../.."), (*guidetest.Guide).NeedsCluster)
 	guides = slices.DeleteFunc(guides, (*guidetest.Guide).SyncsRepository) // TestGitOpsGuides follows these.
 	guides = slices.DeleteFunc(guides, (*guidetest.Guide).NeedsDemo)       // TestReadme follows it.
 	runsAsPrerequisite := map[*guidetest.Guide]bool{}

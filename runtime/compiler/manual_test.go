@@ -18,7 +18,7 @@ import (
 // yamlBlock matches a YAML block of a page, and the comment above it that excludes it from the test.
 var yamlBlock = regexp.MustCompile("(?ms)^(<!-- not compiled: [^\n]+ -->\n+)?```yaml\n(.*?)^```")
 
-// TestReferenceExamplesCompile compiles each example of docs/reference together with testdata/manual/fixture.yaml.
+// TestReferenceExamplesCompile compiles each example of the manual together with testdata/manual/fixture.yaml.
 // An object of the example replaces the fixture's object of the same name. manifestsOf lists the blocks that count as examples.
 func TestReferenceExamplesCompile(t *testing.T) {
 	t.Parallel()
@@ -70,8 +70,8 @@ func TestWrongReferenceExamplesAreFound(t *testing.T) {
 }
 
 func referencePages(t *testing.T) (pages []string) {
-	for _, pattern := range []string{"*.md", "details/*.md"} {
-		found, err := filepath.Glob("../../docs/reference/" + pattern)
+	for _, pattern := range []string{"reference/*.md", "guides/*.md"} {
+		found, err := filepath.Glob("../../docs/" + pattern)
 		if err != nil {
 			t.Fatal(err)
 		}

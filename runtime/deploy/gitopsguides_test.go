@@ -27,7 +27,7 @@ import (
 // and implements the fields that the guides use.
 func TestGitOpsGuides(t *testing.T) {
 	t.Parallel()
-	guides := guidetest.Read(t, "../../docs/guides")
+	guides := guidetest.ReadAll(t, "../..")
 	for name, sync := range map[string]func(*guideRepository){"flux": (*guideRepository).syncFlux, "argo-cd": (*guideRepository).syncArgo} {
 		t.Run(name, func(t *testing.T) {
 			c := startGuideCluster(t, guides)

@@ -31,7 +31,7 @@ func TestClusterGuidesFromFiles(t *testing.T) {
 	// The API server rejects loopback endpoints. Other tests may listen on the ports of the servers that guards call.
 	substitute := strings.NewReplacer("[127.0.0.1]", "["+podAddress(t)+"]", "127.0.0.1:", c.address+":")
 	withRoutes, withErrors := 0, 0
-	for i, example := range guidetest.Examples(t, "../../docs") {
+	for i, example := range guidetest.Examples(t, "../..") {
 		objects := slices.DeleteFunc(kubetest.Objects(t, []byte(substitute.Replace(example.Manifests))), needsWasmModule)
 		c.writeFile(objects, fmt.Sprintf("version-%03d", i))
 		c.deleteOthers(objects)

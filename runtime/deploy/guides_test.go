@@ -35,7 +35,7 @@ import (
 //   - the download of Gateway API's CRDs with the copy in its Go module.
 func TestClusterGuides(t *testing.T) {
 	t.Parallel()
-	guides := guidetest.Read(t, "../../docs/guides")
+	guides := guidetest.ReadAll(t, "../..")
 	c := startGuideCluster(t, guides)
 	c.shell.Follow(guidetest.Find(t, guides, guidetest.Install))
 	for _, guide := range guides {

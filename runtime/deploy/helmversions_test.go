@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// docs/reference/install.md names the oldest version.
+// docs/guides/install.md names the oldest version.
 const oldestHelm, newestHelm = "3.16.4", "4.2.0"
 
 func TestChartRendersWithOldestAndNewestHelm(t *testing.T) {

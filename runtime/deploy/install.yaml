@@ -2437,7 +2437,7 @@ spec:
                   additionalProperties: {type: string}
 ---
 # Deleting the namespace or a CRD would delete users' Policies and Tenants, so these two objects deny that. Their finalizers keep them
-# active after "kubectl delete -f install.yaml". See "Uninstall" in docs/reference/install.md.
+# active after "kubectl delete -f install.yaml". See "Uninstall" in docs/guides/install.md.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -2451,7 +2451,7 @@ spec:
   validations:
   - expression: oldObject.metadata.name != 'chancery' && !oldObject.metadata.name.endsWith('.chancery.dev')
     reason: Forbidden
-    message: kept because it holds users' objects, such as Policies and Tenants; to delete them, see "Uninstall" in docs/reference/install.md
+    message: kept because it holds users' objects, such as Policies and Tenants; to delete them, see "Uninstall" in docs/guides/install.md
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

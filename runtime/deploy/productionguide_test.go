@@ -25,7 +25,7 @@ const productionGuide = "production"
 // TestProductionGuide is like TestClusterGuides. It has its own cluster, because strict tenancy would stop the other guides' routes.
 func TestProductionGuide(t *testing.T) {
 	t.Parallel()
-	guides := guidetest.Read(t, "../../docs/guides")
+	guides := guidetest.ReadAll(t, "../..")
 	c := &splitCluster{guideCluster: startGuideCluster(t, guides), fleet: fmt.Sprint("127.0.0.1:", porttest.Free(t, 1)[0])}
 	c.client.Apply(fmt.Sprintf(schemalessCRD, "servicemonitors", "ServiceMonitor", "monitoring.coreos.com"))
 	c.client.Apply(fmt.Sprintf(schemalessCRD, "prometheusrules", "PrometheusRule", "monitoring.coreos.com"))

@@ -155,9 +155,9 @@ spec:
 }
 
 // TestModuleKindsAreAsDocumented checks that the chart renders moduleKinds like the manifests that
-// docs/reference/wasm-modules.md gives for use without the chart.
+// docs/guides/wasm-modules.md gives for use without the chart.
 func TestModuleKindsAreAsDocumented(t *testing.T) {
-	text, err := os.ReadFile("../../docs/reference/wasm-modules.md")
+	text, err := os.ReadFile("../../docs/guides/wasm-modules.md")
 	if err != nil {
 		t.Fatal(err)
 	}

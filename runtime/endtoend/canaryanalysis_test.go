@@ -64,7 +64,7 @@ func checkCanaryQueries(t *testing.T, deferred bool) {
 	// The second job repeats the mapping, as another replica does.
 	p := startPrometheus(t, binary, g, fmt.Sprintf("- {job_name: replica, static_configs: [{targets: ['127.0.0.1:%d']}]}\n", g.health))
 
-	guide := guidetest.Find(t, guidetest.Read(t, "../../docs/guides"), "canary")
+	guide := guidetest.Find(t, guidetest.ReadAll(t, "../.."), "canary")
 	for _, file := range []string{"flagger.yaml", "rollout.yaml"} {
 		queries := regexp.MustCompile(`query: \|\n((?: {4}.*\n)+)`).FindAllStringSubmatch(guide.File(t, file), -1)
 		if len(queries) != 2 {

@@ -47,7 +47,7 @@ type manualExample struct {
 func manualExamples(t *testing.T) (all []*manualExample) {
 	seen := map[string]bool{}
 	toPlatform := strings.NewReplacer("namespace: chancery", "namespace: app", "namespace: default", "namespace: app")
-	for _, example := range guidetest.Examples(t, "../../docs") {
+	for _, example := range guidetest.Examples(t, "../..") {
 		e := &manualExample{page: example.Page, input: manifests{"second team": secondTeam}}
 		var objects []exampleObject
 		for text := range strings.SplitSeq(toPlatform.Replace(example.Manifests), "\n---\n") {

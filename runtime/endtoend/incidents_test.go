@@ -96,7 +96,7 @@ func TestIncidents(t *testing.T) {
 
 // checkRouteQueries waits for data from the dashboard's queries about routes, backends and diagnostics, and from those of the guide.
 func checkRouteQueries(t *testing.T, p prometheus, s guardedSite) {
-	guide, err := os.ReadFile("../../docs/guides/observe-your-traffic.md")
+	guide, err := os.ReadFile("../../docs/reference/monitoring.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -184,7 +184,7 @@ func TestComparisonWithNginx(t *testing.T) {
 	var report bytes.Buffer
 	code := command.Run(t.Context(), slices.Concat([]string{"chancery", "check", "--state-dir", g.state, g.dir}, flags), strings.NewReader(""), &report, &report)
 	oneLine := func(text string) string { return strings.Join(strings.Fields(strings.ReplaceAll(text, "`", "")), " ") }
-	reported, manual := oneLine(report.String()), oneLine(readText(t, "../../docs/reference/ingress-nginx.md"))
+	reported, manual := oneLine(report.String()), oneLine(readText(t, "../../docs/guides/ingress-nginx-migration.md"))
 	if code != 0 || strings.Count(reported, `"use-gzip" is not applied`) != 1 {
 		t.Errorf("want no error and one warning about use-gzip, got exit code %d:\n%s", code, &report)
 	}

@@ -24,7 +24,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// TestTroubleshootingTable produces each cause in the table of docs/reference/operations.md, and looks for the row's quoted values where the
+// TestTroubleshootingTable produces each cause in the table of docs/guides/troubleshoot.md, and looks for the row's quoted values where the
 // row says that they are.
 func TestTroubleshootingTable(t *testing.T) {
 	cluster := kubetest.Dedicated(t)
@@ -159,7 +159,7 @@ func TestTroubleshootingTable(t *testing.T) {
 		return string(text)
 	}
 
-	page, err := os.ReadFile("../../docs/reference/operations.md")
+	page, err := os.ReadFile("../../docs/guides/troubleshoot.md")
 	if err != nil {
 		t.Fatal(err)
 	}

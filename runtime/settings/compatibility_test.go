@@ -49,16 +49,16 @@ func inSource(t *testing.T) map[string]bool {
 	return read
 }
 
-// documented returns the variables in the table of docs/reference/emissary.md, with their support status.
+// documented returns the variables in the table of docs/guides/emissary-migration.md, with their support status.
 func documented(t *testing.T) map[string]string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("..", "..", "docs", "reference", "emissary.md"))
+	text, err := os.ReadFile("../../docs/guides/emissary-migration.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, section, found := strings.Cut(string(text), "\n## Environment variables\n")
 	if !found {
-		t.Fatal("docs/reference/emissary.md has no section on environment variables")
+		t.Fatal("docs/guides/emissary-migration.md has no section on environment variables")
 	}
 	section, _, _ = strings.Cut(section, "\n## ")
 	all := map[string]string{}
@@ -101,12 +101,12 @@ func TestVariablesAreDocumented(t *testing.T) {
 			continue
 		}
 		if support := docs[name]; support != "same" && support != "better" {
-			t.Errorf("%s is read, and docs/reference/emissary.md lists it as %q", name, support)
+			t.Errorf("%s is read, and docs/guides/emissary-migration.md lists it as %q", name, support)
 		}
 	}
 	for name := range withoutEffect {
 		if docs[name] != "not" {
-			t.Errorf("%s has no effect, and docs/reference/emissary.md lists it as %q", name, docs[name])
+			t.Errorf("%s has no effect, and docs/guides/emissary-migration.md lists it as %q", name, docs[name])
 		}
 		if read[name] {
 			t.Errorf("%s is read, but is reported to have no effect", name)
@@ -116,11 +116,11 @@ func TestVariablesAreDocumented(t *testing.T) {
 		isRead := read[name] || slices.Contains(byLibraries, name)
 		switch {
 		case support == "not" && isRead:
-			t.Errorf("docs/reference/emissary.md states that %s has no effect, and it is read", name)
+			t.Errorf("docs/guides/emissary-migration.md states that %s has no effect, and it is read", name)
 		case support == "not" && strings.HasPrefix(name, "AMBASSADOR_") && withoutEffect[name] == "":
 			t.Errorf("no message for %s explains why it has no effect", name)
 		case support != "not" && !isRead:
-			t.Errorf("docs/reference/emissary.md has %q for %s, which is never read", support, name)
+			t.Errorf("docs/guides/emissary-migration.md has %q for %s, which is never read", support, name)
 		}
 	}
 }

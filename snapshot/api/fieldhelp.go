@@ -14,7 +14,7 @@ import (
 // maxListedFields keeps a Mapping's fields from filling the 4,096 bytes of the admission webhook's warnings.
 const maxListedFields = 45
 
-// places are the recommendations of docs/configuration.md, by the names of their settings. Names with several meanings, such
+// places are the recommendations of docs/concepts.md, by the names of their settings. Names with several meanings, such
 // as "backends", are left out.
 var places = []struct {
 	description string

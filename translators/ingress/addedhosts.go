@@ -119,7 +119,7 @@ func (l *translation) addHost(a addedHost, grants *tenancy.Grants) {
 // reportSkippedHost sets Related and Detail for the evaluator, which must know if only a rejected object would remove the host.
 func (l *translation) reportSkippedHost(a addedHost, at string, obstacle hostObstacle) {
 	d := l.o.About(snapshot.Warning, codeAnnotation, at, fmt.Sprintf("host %q is not added: %s", a.name, obstacle.reason),
-		"fix that, or remove the annotation; see \"Added hosts\" in docs/reference/ingress-nginx.md")
+		"fix that, or remove the annotation; see \"Added hosts\" in docs/guides/ingress-nginx-migration.md")
 	d.Related, d.Detail = obstacle.cause, a.name
 	l.reportOnce(d)
 }

@@ -43,14 +43,14 @@ var (
 	codeAnnotation = snapshot.Notice.Code("CH-INGRESS-011", "Ignored annotation of another controller",
 		"No Wasm module applies this annotation; see docs/reference/other-gateways.md. Without the ingress-nginx Wasm "+
 			"module, an Ingress that is marked as a canary is not served. With it, this code also reports a host that "+
-			"server-alias or from-to-www-redirect cannot add. docs/reference/ingress-nginx.md lists the conditions.",
+			"server-alias or from-to-www-redirect cannot add. docs/guides/ingress-nginx-migration.md lists the conditions.",
 		"Remove the annotation, or configure the feature with a RoutePolicy or an HTTPRoute.")
 	codeNginx = snapshot.Notice.Code("CH-INGRESS-020", "An Ingress is served differently than by ingress-nginx",
 		"The field has another effect than in ingress-nginx.",
 		"See the message.")
 	codeNginxDefault = snapshot.Notice.Code("CH-INGRESS-021", "Difference from ingress-nginx for every Ingress",
 		"Chancery handles some requests differently than nginx does, whatever their Ingress is.",
-		"Check whether your applications depend on it. See docs/reference/ingress-nginx.md.")
+		"Check whether your applications depend on it. See docs/guides/ingress-nginx-migration.md.")
 	codeSharedAddress = snapshot.Notice.Code("CH-INGRESS-022", "Adopted Ingress classes share one address",
 		"One installation serves all its Ingress classes on the same listeners, even if their controllers have separate addresses.",
 		"Adopt an internal class in a separate installation, or guard its Ingresses with a RoutePolicy.")

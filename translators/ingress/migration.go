@@ -21,7 +21,7 @@ func (f *FrontEnd) isNginxClass(name string, v *snapshot.View) bool {
 	return !ok || strings.Contains(controller, "nginx") || controller == chanceryController
 }
 
-// nginxDifferences affect every Ingress, so the migration report has each of them once. docs/reference/ingress-nginx.md lists them too.
+// nginxDifferences affect every Ingress, so the migration report has each of them once. docs/guides/ingress-nginx-migration.md lists them too.
 var nginxDifferences = []struct{ message, help string }{
 	{"repeated slashes and %2F are matched as written, and dot segments are removed from the path that the backend receives; nginx matches the decoded path and forwards the original",
 		"mergeSlashes in client.yaml of the ConfigMap chancery-defaults merges slashes for both"},

@@ -135,7 +135,7 @@ func (l *translation) unappliedGuard(key string) snapshot.Diagnostic {
 		problem = "no Wasm module is loaded to apply it"
 	}
 	message := fmt.Sprintf("annotation %s can restrict access and %s; the paths of this Ingress return 503", key, problem)
-	help := "see docs/reference/ingress-nginx.md for the Wasm module that applies annotations, or replace this one with a RoutePolicy"
+	help := "see docs/guides/ingress-nginx-migration.md for the Wasm module that applies annotations, or replace this one with a RoutePolicy"
 	if setting := addressSetting(key, l.o.Annotations[key]); setting != "" {
 		help += " for this Ingress that has " + setting
 	}

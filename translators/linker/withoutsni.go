@@ -18,7 +18,7 @@ var codeNeedsSNI = snapshot.Notice.Code("CH-LINK-041", "A host is not served wit
 		"clients must send a TLS server name. A port has one default listener, and a tenant can choose it only on a port "+
 		"that the tenant owns. If a platform Gateway chooses it, a team's HTTPS or TLS listener on that port needs a "+
 		"hostname, or it is rejected.",
-	"See the message and docs/guides/load-balancer.md.")
+	"See the message and docs/reference/gateway-services.md.")
 
 // guestObstacle returns why a host's clients could bypass its TLS settings on the default connections, or "".
 func guestObstacle(own, byDefault *ir.DownstreamTLS) string {
@@ -45,7 +45,7 @@ func excludesSome(allowed, offered []string) bool {
 func (t *topology) reportNeedsSNI(o *snapshot.Object, severity snapshot.Severity, path, name, reason string) {
 	if o != nil {
 		message := fmt.Sprintf("%s is not served without a server name: %s", name, reason)
-		t.diagnostics = append(t.diagnostics, o.About(severity, codeNeedsSNI, path, message, "see docs/guides/load-balancer.md"))
+		t.diagnostics = append(t.diagnostics, o.About(severity, codeNeedsSNI, path, message, "see docs/reference/gateway-services.md"))
 	}
 }
 

@@ -96,7 +96,7 @@ func (p *policy) clientSettings(validation any) map[string]clientSetting {
 		}
 	}
 	for _, f := range s.Unread() {
-		p.unsupported(f, "the field has no translation, or its value has the wrong type", "replace it as docs/reference/envoy-gateway.md describes, or remove it")
+		p.unsupported(f, "the field has no translation, or its value has the wrong type", "replace it as docs/guides/envoy-gateway-migration.md describes, or remove it")
 	}
 	return all
 }

@@ -1,5 +1,5 @@
 // Command envoygateway is the Wasm module that translates the policies and filters of Envoy Gateway. It uses only the public SDK.
-// See docs/reference/envoy-gateway.md.
+// See docs/guides/envoy-gateway-migration.md.
 //
 // Start with lower.go, which turns each policy into RoutePolicies. A field that no code reads is reported as unsupported, so read a
 // field only to apply it or to report it.

@@ -125,7 +125,7 @@ func (in *ingress) checkAuthSnippet() {
 	if err != nil || slices.ContainsFunc(block, func(d directive) bool {
 		return d.name != "proxy_set_header" || len(d.args) != 2 || d.args[1] == "" || authHeaders[strings.ToLower(d.args[0])] != d.args[1]
 	}) {
-		in.fail("auth-snippet", "can set only the headers that the auth service always receives", "see docs/reference/ingress-nginx.md for these headers")
+		in.fail("auth-snippet", "can set only the headers that the auth service always receives", "see docs/guides/ingress-nginx-migration.md for these headers")
 	}
 }
 
@@ -150,7 +150,7 @@ func (l *location) externalAuth() *sdk.ExternalAuth {
 	url := func(name string) string {
 		text, err := expand(read(name), authVariables)
 		if err != nil {
-			l.fail(name, err.Error(), "see docs/reference/ingress-nginx.md for the supported variables")
+			l.fail(name, err.Error(), "see docs/guides/ingress-nginx-migration.md for the supported variables")
 		}
 		return text
 	}

@@ -1,5 +1,5 @@
 // Command ingressnginx is the Wasm module that applies the annotations and defaults of ingress-nginx. It uses only the public SDK.
-// See docs/reference/ingress-nginx.md.
+// See docs/guides/ingress-nginx-migration.md.
 package main
 
 import (

@@ -86,7 +86,7 @@ func (l *location) redirect() {
 			answer.url, err = locationValue(l.text(name))
 		}
 		if err != nil {
-			l.fail(name, err.Error(), "see docs/reference/ingress-nginx.md for the supported variables")
+			l.fail(name, err.Error(), "see docs/guides/ingress-nginx-migration.md for the supported variables")
 		}
 		l.guarded = true
 		answer.applyTo(l.route)
@@ -153,7 +153,7 @@ func (l *location) redirectRoot() {
 	case root == "/", root[0] != '/':
 		l.warn("app-root", "is not a path below /, so it is ignored", "write a path such as /app")
 	case err != nil:
-		l.warn("app-root", err.Error()+", so it is ignored", "see docs/reference/ingress-nginx.md for the supported variables")
+		l.warn("app-root", err.Error()+", so it is ignored", "see docs/guides/ingress-nginx-migration.md for the supported variables")
 	default:
 		l.addToHost(response{match: &sdk.Match{PathKind: "exact", Path: "/"}, status: 302, url: url})
 	}

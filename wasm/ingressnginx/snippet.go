@@ -22,7 +22,7 @@ var errUnsupported = errors.New("is not supported in this form")
 
 // read adds the directives of an annotation.
 func (s *snippet) read(in *ingress, name string) {
-	const help = "see docs/reference/ingress-nginx.md for the supported directives"
+	const help = "see docs/guides/ingress-nginx-migration.md for the supported directives"
 	block, _, err := parseBlock(in.text(name), 0)
 	if err != nil {
 		in.fail(name, err.Error(), help)

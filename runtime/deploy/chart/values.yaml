@@ -236,7 +236,7 @@ service:
   # The client CIDR ranges that the load balancer admits. An empty list admits all.
   loadBalancerSourceRanges: []
   # If it is empty, a LoadBalancer gets Local, which keeps the client's address, except with replacesEmissary.
-  # See docs/reference/client-address.md.
+  # See docs/reference/gateway-services.md.
   externalTrafficPolicy: ""
   # ClientIP sends the connections of one client address to the same pod.
   sessionAffinity: ""
@@ -283,7 +283,7 @@ rbac:
   create: true
   # true adds the roles NAME-tenant-view and NAME-tenant-edit to Kubernetes' view, edit and admin, and false adds nothing.
   # null adds only RoutePolicies to edit and admin, and nothing with AMBASSADOR_ID, singleNamespace or replacesEmissary.
-  # See docs/reference/tenants.md.
+  # See docs/guides/tenants.md.
   aggregateTenantRoles: null
   # Groups that may read Gateways, RoutePolicies, Policies, PolicyExceptions and Translators in the platform's namespaces, which
   # must exist. This discloses header values, address lists, the settings of Wasm modules and every team's waived routes.
@@ -388,7 +388,7 @@ affinity: {}
 # null spreads the pods over zones and nodes, as far as the cluster has them. [] sets no constraints.
 topologySpreadConstraints: null
 
-# Settings for all listeners, which go into the ConfigMap chancery-defaults. An edit restarts no pod. See docs/reference/defaults.md.
+# Settings for all listeners, which go into the ConfigMap chancery-defaults. An edit restarts no pod. See docs/reference/gateway-clients.md.
 defaults: {}
 #  tracing: {url: "http://otel-collector.monitoring:4317", percent: 5}
 #  accessLog: {format: JSON, level: Errors}
@@ -401,7 +401,7 @@ ingressClientSettings: {}
 # Manifests to read in addition to the cluster's objects (AMBASSADOR_CONFIG_DIR). They need no CRDs. An edit restarts the pods.
 ambassadorConfig: ""
 
-# Serves the Ingresses of ingress-nginx with their annotations. See docs/reference/ingress-nginx.md.
+# Serves the Ingresses of ingress-nginx with their annotations. See docs/guides/ingress-nginx-migration.md.
 ingressNginx:
   # Load the image's Wasm module for the annotations, and adopt the classes.
   enabled: false
@@ -416,7 +416,7 @@ ingressNginx:
   # Entries of the ingress-nginx ConfigMap.
   config: {}
 
-# Applies the policies, Backends and HTTPRouteFilters of Envoy Gateway. See docs/reference/envoy-gateway.md.
+# Applies the policies, Backends and HTTPRouteFilters of Envoy Gateway. See docs/guides/envoy-gateway-migration.md.
 envoyGateway:
   # Load the image's Wasm module for these kinds, and grant read access to them.
   enabled: false
@@ -505,7 +505,7 @@ routeMetrics: false
 # Make each Envoy prefer the endpoints in its own zone, for Services with a trafficDistribution. See docs/reference/backends.md.
 zoneRouting: false
 
-# Serve the hosts outside Gateways, such as those of Ingresses, to a load balancer that sends no TLS server name. See docs/guides/load-balancer.md.
+# Serve the hosts outside Gateways, such as those of Ingresses, to a load balancer that sends no TLS server name. See docs/reference/gateway-services.md.
 serveWithoutSNI: false
 
 # A pod for `helm test` that checks readiness.
@@ -541,7 +541,7 @@ apiext:
   # Run the conversion webhook on port 9444, behind the Service chancery-apiext.
   inProcess: false
 
-# The names of Secrets in the pods' namespace, for the sources in env.CHANCERY_POLICIES. See docs/guides/policy-registry.md.
+# The names of Secrets in the pods' namespace, for the sources in env.CHANCERY_POLICIES. See docs/reference/policy-sources.md.
 # In split mode, only the control plane mounts them.
 policySources:
   # A pull secret of the type kubernetes.io/dockerconfigjson, for oci:// sources.
@@ -554,11 +554,11 @@ policySources:
   keySecret: ""
 
 # A change of policies, Tenants or translators needs a confirmation if it would stop more than this percentage of the served routes.
-# 0 allows no route to stop, and null turns the check off. See docs/reference/rollouts.md.
+# 0 allows no route to stop, and null turns the check off. See docs/guides/guardrails.md.
 maxWithdrawnPercent: 10
 
 # Custom kinds that Wasm modules read. The chart grants read access to them and sends them to the admission webhook, so that a
-# Wasm module can reject them. `status: true` also permits the conditions of a Translator's grant.status. See docs/reference/wasm-modules.md.
+# Wasm module can reject them. `status: true` also permits the conditions of a Translator's grant.status. See docs/guides/wasm-modules.md.
 moduleKinds: []
 # - apiGroup: pages.example.com
 #   resources: [maintenancepages, redirectlists]

@@ -131,7 +131,7 @@ func (c *strictCluster) certificate() string {
 
 // fromGuide returns the documents of a file in the last part of a guide.
 func (c *strictCluster) fromGuide(page, file string) []string {
-	guides := guidetest.Read(c.t, "../../../../docs/guides")
+	guides := guidetest.ReadAll(c.t, "../../../..")
 	slices.Reverse(guides)
 	return strings.Split(guidetest.Find(c.t, guides, page).File(c.t, file), "---\n")
 }

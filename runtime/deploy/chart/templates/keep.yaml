@@ -16,7 +16,7 @@ spec:
   validations:
   - expression: {{ range $namespaces }}oldObject.metadata.name != '{{ . }}' && {{ end }}!oldObject.metadata.name.endsWith('.chancery.dev')
     reason: Forbidden
-    message: kept because it holds users' objects, such as Policies and Tenants; to delete them, see "Uninstall" in docs/reference/install.md
+    message: kept because it holds users' objects, such as Policies and Tenants; to delete them, see "Uninstall" in docs/guides/install.md
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

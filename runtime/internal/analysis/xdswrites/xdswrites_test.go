@@ -85,7 +85,7 @@ func TestEveryListedPathExistsInEnvoy(t *testing.T) {
 
 func TestManualHasEveryRowWithItsReason(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../../docs/reference/details/envoy-fields.md")
+	page, err := os.ReadFile("../../../../docs/guides/rego-translators.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,10 +18,11 @@ type Example struct {
 // editsManifests matches the commands that Examples runs. A script creates certificates.
 var editsManifests = regexp.MustCompile(`^(sed -i|rm |mv |echo ).*manifests/|^sh \S+$`)
 
-// Examples returns each version of the manifests in the guides and reference pages below docs. It starts no gateway.
-func Examples(t *testing.T, docs string) (examples []Example) {
-	guides := Read(t, filepath.Join(docs, "guides"))
-	for _, page := range slices.Concat(guides, Read(t, filepath.Join(docs, "reference"))) {
+// Examples returns each version of the manifests in the guides, transcripts and reference pages of the repository at root.
+// It starts no gateway.
+func Examples(t *testing.T, root string) (examples []Example) {
+	guides := ReadAll(t, root)
+	for _, page := range slices.Concat(guides, Read(t, filepath.Join(root, "docs/reference"))) {
 		if page.NeedsCluster() || page.NeedsDemo() {
 			continue
 		}

@@ -1,4 +1,5 @@
-// Package guidetest follows the pages of docs/guides as a reader would. It relies on these conventions:
+// Package guidetest follows the pages of docs/guides, and the transcripts of testdata/guides, as a reader would. It relies on these
+// conventions:
 //
 //   - A code block whose first line is "# NAME" or "// NAME", or whose fence has title="NAME", is a file.
 //   - A console block has commands after "$ ", each with its output, in which "..." matches any text.
@@ -36,11 +37,26 @@ type step struct {
 
 var (
 	blockOrStart = regexp.MustCompile("(?ms)^```([^\n]*)\n(.*?)^```|^Start from [^\n]*")
-	linkedPage   = regexp.MustCompile(`\]\((?:\.\./guides/)?([a-z-]+)\.md\)`)
+	linkedPage   = regexp.MustCompile(`\]\((?:[./a-z]*/guides/)?([a-z-]+)\.md\)`)
 	fileName     = regexp.MustCompile(`^\w+(?: title="(\S+)"|\n(?:#|//) (\S*\.\S+))\n`)
 	// A backslash continues a command on the next line.
 	commandLines = regexp.MustCompile(`^(?:.*\\\n)*.*`)
 )
+
+// ReadAll returns the guides and transcripts of the repository at root, in the order of their names.
+func ReadAll(t testing.TB, root string) []*Guide {
+	t.Helper()
+	pages := Read(t, filepath.Join(root, "docs/guides"))
+	transcripts := Read(t, filepath.Join(root, "testdata/guides"))
+	for _, transcript := range transcripts {
+		if slices.ContainsFunc(pages, func(page *Guide) bool { return page.Name == transcript.Name }) {
+			t.Fatalf("a guide and a transcript have the name %s; rename the transcript", transcript.Name)
+		}
+	}
+	all := slices.Concat(pages, transcripts)
+	slices.SortStableFunc(all, func(a, b *Guide) int { return strings.Compare(a.Name, b.Name) })
+	return all
+}
 
 // Read returns the guides in dir, in the order of their names.
 func Read(t testing.TB, dir string) []*Guide {

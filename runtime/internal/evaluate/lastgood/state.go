@@ -7,7 +7,7 @@
 //   - A [Store] passes both between the evaluator, the admission stage and the goroutine that contacts other replicas.
 //
 // A stored version is only a candidate: the evaluator applies the current policies, validation and access check to it.
-// Other releases read and write the same formats, which docs/reference/state.md describes.
+// Other releases read and write the same formats, which docs/reference/failures.md describes.
 package lastgood
 
 import (
