@@ -79,7 +79,7 @@ const (
 	reasonTelemetry = "A logger or tracer changes no response, but it can send any header anywhere, and can call a guarded backend."
 )
 
-// table lists the Envoy fields that commands may ignore. docs/guides/rego-translators.md has the same rows.
+// table lists the Envoy fields that commands may ignore. docs/reference/harmless-fields.md is generated from it.
 //
 // Early header changes, listener filters, the order of routes and CONNECT can open a route, so they must not be listed.
 var table = []row{

@@ -2,7 +2,6 @@ package xdswrites
 
 import (
 	"encoding/json"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -81,45 +80,6 @@ func TestEveryListedPathExistsInEnvoy(t *testing.T) {
 			}
 		}
 	}
-}
-
-func TestManualHasEveryRowWithItsReason(t *testing.T) {
-	t.Parallel()
-	page, err := os.ReadFile("../../../../docs/guides/rego-translators.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	ignoredBy := map[effect]string{harmless: "All", unpredicted: "Tests"}
-	for _, r := range insertions {
-		if elements := "`" + strings.Join(r.elements, "`, `") + "`"; !strings.Contains(string(page), elements) {
-			t.Errorf("the page lacks %s", elements)
-		}
-	}
-	page = withRepeatedReasons(page)
-	for _, r := range allRows() {
-		if r.reason == "" {
-			t.Errorf("the row %q has no reason", r.fields)
-		}
-		cells := "| `" + strings.Join(strings.Fields(r.fields), "`, `") + "` | " + ignoredBy[r.effect] + " | " + r.reason + " |"
-		if !strings.Contains(string(page), cells) {
-			t.Errorf("the page lacks %s", cells)
-		}
-	}
-	if rows := strings.Count(string(page), "` | All | ") + strings.Count(string(page), "` | Tests | "); rows != len(allRows()) {
-		t.Errorf("the page has %d rows, and the table %d", rows, len(allRows()))
-	}
-}
-
-// withRepeatedReasons replaces each last cell "As above" of a page's tables with that of the previous row.
-func withRepeatedReasons(page []byte) []byte {
-	lines := strings.Split(string(page), "\n")
-	for i, line := range lines {
-		if start, isRepeated := strings.CutSuffix(line, " | As above |"); isRepeated {
-			previous := lines[i-1]
-			lines[i] = start + previous[strings.LastIndex(previous, " | "):]
-		}
-	}
-	return []byte(strings.Join(lines, "\n"))
 }
 
 func write(resourceType, path string, leaves ...string) translators.Written {
