@@ -13,11 +13,11 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
 )
 
-// TestAppExampleRequiresKey serves the input and the Translator of docs/guides/wasm-app.md with the SDK's example.
+// TestAppExampleRequiresKey serves the input and the Translator of wasm/sdk/examples/app/README.md with that example.
 func TestAppExampleRequiresKey(t *testing.T) {
 	testenv.Integration(t)
 	guides := guidetest.ReadAll(t, "../..")
-	setup, guide := guidetest.Find(t, guides, "example-setup"), guidetest.Find(t, guides, "wasm-app")
+	setup, guide := guidetest.Find(t, guides, "example-setup"), guidetest.Find(t, guides, "app")
 	input := guide.File(t, "manifests/app.yaml")
 	for _, name := range []string{"class", "gateway", "service"} {
 		input += "---\n" + setup.File(t, "manifests/"+name+".yaml")

@@ -55,6 +55,12 @@ func TestTutorials(t *testing.T) {
 				copyShippedModule(t, shell, "ingressnginx", "ingress-nginx.wasm")
 				// The default listeners have fixed ports, which this guide does not bind.
 				shell.Replacer = strings.NewReplacer("9000", strconv.Itoa(porttest.Free(t, 1)[0]))
+			case "app", "firewall", "site":
+				examples, err := filepath.Abs("../../wasm/sdk/examples")
+				if err != nil {
+					t.Fatal(err)
+				}
+				shell.Env = append(shell.Env, "EXAMPLES="+examples)
 			case "grpc":
 				// With the flags of this build, the guide's server finds net/http in the build cache.
 				shell.Env = append(shell.Env, "GOFLAGS="+os.Getenv("GOFLAGS"))

@@ -1,5 +1,5 @@
-// Package guidetest follows the pages of docs/guides, and the transcripts of testdata/guides, as a reader would. It relies on these
-// conventions:
+// Package guidetest follows the pages of docs/guides, the transcripts of testdata/guides and the READMEs of wasm/sdk/examples, as a
+// reader would. It relies on these conventions:
 //
 //   - A code block whose first line is "# NAME" or "// NAME", or whose fence has title="NAME", is a file.
 //   - A console block has commands after "$ ", each with its output, in which "..." matches any text.
@@ -9,6 +9,7 @@
 package guidetest
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -22,7 +23,7 @@ const Install = "install"
 
 // Guide is a page, or the part of a page from one "Start from" line to the next.
 type Guide struct {
-	// Name is the page's file name without ".md".
+	// Name is the page's file name without ".md", or the directory of an example.
 	Name string
 	// Needs names the pages whose first parts must run before this guide.
 	Needs []string
@@ -43,7 +44,7 @@ var (
 	commandLines = regexp.MustCompile(`^(?:.*\\\n)*.*`)
 )
 
-// ReadAll returns the guides and transcripts of the repository at root, in the order of their names.
+// ReadAll returns the guides, transcripts and examples of the repository at root, in the order of their names.
 func ReadAll(t testing.TB, root string) []*Guide {
 	t.Helper()
 	pages := Read(t, filepath.Join(root, "docs/guides"))
@@ -54,6 +55,9 @@ func ReadAll(t testing.TB, root string) []*Guide {
 		}
 	}
 	all := slices.Concat(pages, transcripts)
+	for readme, text := range readFiles(t, filepath.Join(root, "wasm/sdk/examples/*/README.md")) {
+		all = append(all, parse(filepath.Base(filepath.Dir(readme)), text)...)
+	}
 	slices.SortStableFunc(all, func(a, b *Guide) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }
@@ -61,19 +65,30 @@ func ReadAll(t testing.TB, root string) []*Guide {
 // Read returns the guides in dir, in the order of their names.
 func Read(t testing.TB, dir string) []*Guide {
 	t.Helper()
-	pages, err := filepath.Glob(filepath.Join(dir, "*.md"))
-	if err != nil || len(pages) == 0 {
-		t.Fatalf("found no guides in %s: %v", dir, err)
-	}
 	var all []*Guide
-	for _, page := range pages {
-		text, err := os.ReadFile(page)
+	pages := readFiles(t, filepath.Join(dir, "*.md"))
+	for _, page := range slices.Sorted(maps.Keys(pages)) {
+		all = append(all, parse(strings.TrimSuffix(filepath.Base(page), ".md"), pages[page])...)
+	}
+	return all
+}
+
+// readFiles returns the text of each file that matches pattern, by its path.
+func readFiles(t testing.TB, pattern string) map[string]string {
+	t.Helper()
+	paths, err := filepath.Glob(pattern)
+	if err != nil || len(paths) == 0 {
+		t.Fatalf("found no guides at %s: %v", pattern, err)
+	}
+	texts := map[string]string{}
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		all = append(all, parse(strings.TrimSuffix(filepath.Base(page), ".md"), string(text))...)
+		texts[path] = string(text)
 	}
-	return all
+	return texts
 }
 
 func parse(name, page string) []*Guide {
