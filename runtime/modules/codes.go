@@ -35,7 +35,9 @@ var (
 			"If you add the translator to a running gateway, new routes and routes whose guards change return 503 "+
 			"in its granted namespaces, and the other routes keep serving. If you also remove another required translator before it "+
 			"loads, all routes in those namespaces return 503. A Wasm module of the phase attach also counts as not loaded while Chancery "+
-			"may not list a kind in its targetRefs.",
+			"may not list a kind in its targetRefs. A restarted process serves its stored configuration unchanged, until the translator "+
+			"loads or you delete it, if its stored version is lost or fails the signature check, if you added it after a crash, or if "+
+			"you deleted another required translator while the process was down.",
 		"Fix the error that CH-EXTEND-006 or CH-EXTEND-007 reports, remove the translator, or set its failurePolicy to skip.")
 	codeWidened = snapshot.Notice.Code("CH-EXTEND-031", "An upgrade of a translator widens access",
 		"The live version or configuration of the translator serves requests that the previous one rejected, or applies weaker guards to them. "+

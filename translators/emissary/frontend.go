@@ -1,6 +1,6 @@
 // Package emissary is the front end for the custom resources of Emissary-ingress. It translates Listeners, Hosts,
 // Mappings, TCPMappings and TLSContexts to IR fragments, with the defaults of the Module resource "ambassador". Each
-// fragment depends only on its object and on the objects read through the snapshot.View. docs/guides/emissary-migration.md and its details
+// fragment depends only on its object and on the objects read through the snapshot.View. docs/guides/emissary-migration.md and README.md
 // list the differences from Emissary.
 //
 // The package also reads the gateway-wide settings of every route API, including the ConfigMap chancery-defaults, because they share

@@ -43,7 +43,10 @@ var (
 	codeAnnotation = snapshot.Notice.Code("CH-INGRESS-011", "Ignored annotation of another controller",
 		"No Wasm module applies this annotation; see docs/reference/other-gateways.md. Without the ingress-nginx Wasm "+
 			"module, an Ingress that is marked as a canary is not served. With it, this code also reports a host that "+
-			"server-alias or from-to-www-redirect cannot add. docs/guides/ingress-nginx-migration.md lists the conditions.",
+			"server-alias or from-to-www-redirect cannot add. A host is not added if either name is a wildcard or lies "+
+			"outside the Tenant's grant, if another route or Host covers the added name, if an older Ingress adds it, if several "+
+			"namespaces have rules for the original host, or if it would bypass a guard of the original host. Nor is it added if "+
+			"another Ingress asks for client certificates for the name, with an unusable CA or tls Secret.",
 		"Remove the annotation, or configure the feature with a RoutePolicy or an HTTPRoute.")
 	codeNginx = snapshot.Notice.Code("CH-INGRESS-020", "An Ingress is served differently than by ingress-nginx",
 		"The field has another effect than in ingress-nginx.",
