@@ -66,7 +66,7 @@ func TestTutorials(t *testing.T) {
 				shell.Env = append(shell.Env, "GOFLAGS="+os.Getenv("GOFLAGS"))
 			}
 			shell.Follow(guide)
-			if guide.Name == "flux" {
+			if guide.Name == "gitops" {
 				checkFluxReview(t, shell)
 			}
 		})

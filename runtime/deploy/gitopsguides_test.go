@@ -28,7 +28,7 @@ import (
 func TestGitOpsGuides(t *testing.T) {
 	t.Parallel()
 	guides := guidetest.ReadAll(t, "../..")
-	for name, sync := range map[string]func(*guideRepository){"flux": (*guideRepository).syncFlux, "argo-cd": (*guideRepository).syncArgo} {
+	for name, sync := range map[string]func(*guideRepository){"gitops": (*guideRepository).syncFlux, "argo-cd": (*guideRepository).syncArgo} {
 		t.Run(name, func(t *testing.T) {
 			c := startGuideCluster(t, guides)
 			r := &guideRepository{applier: newApplier(t, c.cluster.Config()), cluster: c}
