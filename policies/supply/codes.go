@@ -23,7 +23,9 @@ var (
 	codeReplaced = snapshot.Notice.Code("CH-POLICY-087", "Duplicate object in the policy sources",
 		"Two different objects in --policies have the same kind, namespace and name. Only the last one is enforced.", "Rename one of them.")
 	codeHidden = snapshot.Notice.Code("CH-POLICY-090", "Policy in a hidden directory is skipped",
-		"An archive has policies in a directory whose name starts with a dot. They are not enforced, as in a policy directory.",
+		"An archive has policies in a directory whose name starts with a dot. They are not enforced, as in a policy directory. "+
+			"They do load if the archive has no other policy, if another file of a source names one of their packages, "+
+			"or if the archive has a top-level data.json, which `opa build` always writes.",
 		"Move them to a visible directory to enforce them, or leave them out of the archive.")
 	codeNoMetadata = snapshot.Notice.Code("CH-POLICY-091", "Bundle may have lost its METADATA",
 		"A bundle from `opa build -O` or `opa build -t wasm` has a policy without METADATA. The build can remove it, and with it options such as enforcement, match and defaults. "+
