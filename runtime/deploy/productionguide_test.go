@@ -2,7 +2,6 @@ package deploy_test
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -45,10 +44,7 @@ func TestProductionGuide(t *testing.T) {
 	t.Log("Without its pool, the Gateway keeps its Service and is not programmed.")
 	before := c.internalService()
 	expectText(t, asJSON(t, before.Spec), `"loadBalancerSourceRanges":["10.0.0.0/8"]`)
-	upgrade := []string{"upgrade", "chancery", "-f", productionValues}
-	for _, file := range []string{"permissions.yaml", "scaling.yaml", "monitoring.yaml"} {
-		upgrade = append(upgrade, "-f", filepath.Join(c.shell.Dir, file))
-	}
+	upgrade := []string{"upgrade", "chancery", "-f", filepath.Join(c.shell.Dir, "production.yaml")}
 	c.helmWithGuideValues("mode: split", upgrade...)
 	c.awaitInternalGateway(`"reason":"NoResources","status":"False"`)
 	if after := c.internalService(); after.ResourceVersion != before.ResourceVersion {
@@ -63,6 +59,23 @@ func TestProductionGuide(t *testing.T) {
 	c.proxies, c.pod = nil, startRelease(t, c.cluster, c.client, "chancery", "chancery", "--bind-address", c.address)
 	c.pod.ready()
 	c.startMonitor().expectDataInEveryPanel()
+}
+
+func TestProductionGuideHasTheChartsProductionValues(t *testing.T) {
+	t.Parallel()
+	guide := guidetest.Find(t, guidetest.ReadAll(t, "../.."), productionGuide)
+	values := valuesFile(t, guide.File(t, "production.yaml"))
+	alone, err := helm(t, "template", "chancery", "chart", "-f", values)
+	if err != nil {
+		t.Fatal(err)
+	}
+	both, err := helm(t, "template", "chancery", "chart", "-f", values, "-f", productionValues)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if alone != both {
+		t.Errorf("the guide's production.yaml lacks a value of %s", productionValues)
+	}
 }
 
 // splitCluster runs the pods of split mode as processes.
@@ -81,9 +94,6 @@ func (c *splitCluster) react(command string) {
 		c.replaceControlPlane()
 		c.removeWebhooks()
 		c.startProxy()
-		// The guide's next upgrade passes this file again, and so sets the values that the guide for teams needs.
-		const values = `{mode: split, contact: "#platform-help"}`
-		c.check(os.WriteFile(filepath.Join(c.shell.Dir, "split.yaml"), []byte(values), 0o600))
 	case command == "kubectl apply -f internal.yaml":
 		status := []byte(`{"status": {"loadBalancer": {"ingress": [{"ip": "192.0.2.1"}]}}}`)
 		_, err := c.services.Patch(c.t.Context(), c.internalService().Name, types.MergePatchType, status, metav1.PatchOptions{}, "status")

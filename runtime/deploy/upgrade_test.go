@@ -285,7 +285,7 @@ func (u *upgradeCluster) run(prefix string, exit int, flags ...string) string {
 
 func (u *upgradeCluster) manualCommand(prefix string, flags []string) string {
 	u.t.Helper()
-	_, section, _ := strings.Cut(u.read("../../docs/guides/install.md"), "\n## Upgrade\n")
+	_, section, _ := strings.Cut(u.read("../../docs/reference/upgrade.md"), "\n## Upgrade\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	command := regexp.MustCompile(`(?m)^` + prefix + ` (?:.*\\\n)*.*`).FindString(section)
 	if command == "" {

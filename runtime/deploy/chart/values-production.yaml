@@ -1,6 +1,6 @@
 # Settings for a gateway that untrusted teams share. Put your own values after this file:
 #   helm upgrade --install chancery runtime/deploy/chart -f runtime/deploy/chart/values-production.yaml -f values.yaml
-# For an existing installation, read "Production settings" in docs/guides/install.md first, because these values can stop routes.
+# For an existing installation, read "Production settings" in docs/guides/production.md first, because these values can stop routes.
 
 # A namespace needs a Tenant to serve routes.
 tenancy: strict
