@@ -287,7 +287,7 @@ var descriptions = map[string]map[string]string{
 		"retry.maxBodyBytes": "Keeps request bodies of up to this many bytes (at most 16777216) in Envoy's memory, so that " +
 			"they can be retried. The default is the connection's buffer limit. The field also applies to a route's own " +
 			"retries.",
-		"retry.backoff": "Base interval between tries, as a duration such as 100ms. The default is 25ms.",
+		"retry.backoff": "Base interval between tries, as a duration such as 100ms. The pauses are random, and their maximum grows exponentially. The default is 25ms.",
 
 		"loadBalancer": "Load balancing algorithm. RingHash and Maglev require exactly one of header, cookie and " +
 			"clientAddress. The hash also chooses between weighted backendRefs and canary Ingresses. That choice stays random " +
@@ -300,7 +300,7 @@ var descriptions = map[string]map[string]string{
 		"sessionPersistence.cookie": "Name of the cookie that Envoy sets. If a namespace's routes on a host have different " +
 			"backends, the route that is matched last keeps this name, and the others get a suffix. The weighted backends of " +
 			"one rule count as one.",
-		"sessionPersistence.drain":    "Keeps the sessions of a terminating pod on that pod while it serves. New sessions go to ready pods.",
+		"sessionPersistence.drain":    "Keeps the sessions of a terminating pod on that pod while it serves. New sessions go to ready pods. Set it on all routes that share the cookie.",
 		"sessionPersistence.header":   "Name of the response header that Envoy sets, and that the client must send back. It replaces the backend's header of that name, except for mcp-session-id.",
 		"sessionPersistence.path":     "Path of the cookie. The default is /.",
 		"sessionPersistence.ttl":      "Lifetime of the cookie, as a duration such as 1h. By default, it lasts until the browser closes.",
@@ -337,7 +337,7 @@ var descriptions = map[string]map[string]string{
 
 		"cors": "Answers preflight requests before authentication, and adds CORS headers to responses. As with a route's " +
 			"own CORS setting, Envoy echoes an allowed origin, and adds Origin to the backend's Vary. A preflight gets 200 " +
-			"without Vary.",
+			"without Vary. It lacks the values of a request's headers, so if a rule matches on headers, give the wider rule cors too.",
 		"cors.allowOrigins":     "Origins to allow, such as https://shop.example.com, https://*.example.com or *.",
 		"cors.allowMethods":     "Methods to allow, or *. By default, browsers allow GET, HEAD and POST.",
 		"cors.allowHeaders":     "Request headers to allow, or *. By default, browsers allow only the CORS-safelisted headers.",
@@ -349,7 +349,7 @@ var descriptions = map[string]map[string]string{
 		"compression.algorithms": "Brotli, Gzip or Zstd. The default is Brotli and Gzip. If Zstd is listed, Envoy uses it " +
 			"for clients that accept zstd without a lowered q value.",
 		"compression.disabled": "Turns off inherited compression. The default is false.",
-		"bodyLimit":            "Rejects larger request bodies with 413. By default, there is no limit.",
+		"bodyLimit":            "Rejects larger request bodies with 413. All messages of a gRPC stream count as one body, and WebSocket traffic does not count. By default, there is no limit.",
 		"bodyLimit.maxBytes":   "Maximum size of a request body, in bytes.",
 		"bodyLimit.buffer": "Holds a request in Envoy's memory until its body has ended, so that a chunked body gets a Content-Length. " +
 			"It needs a maxBytes of at most 10 MiB, and does not apply to gRPC routes or other HTTP/2 backends. The default is false.",
@@ -382,7 +382,7 @@ var descriptions = map[string]map[string]string{
 		"backend.tcpKeepalive.interval": "Time between probes, as a duration from 1s to 9h. The default is that of the operating system.",
 		"backend.tcpKeepalive.probes":   "Number of failed probes that close the connection, from 1 to 127. The default is that of the operating system.",
 		"backend.tls": "Uses TLS for a backend without TLS settings of its own. The system CAs verify it, unless insecureSkipVerify is set. " +
-			"Write {} for the defaults, because a key without a value counts as absent.",
+			"Write {} for the defaults, because a key without a value is an error.",
 		"backend.tls.serverName":         "Server name (SNI) to send, which the certificate must have. The default is the backend's name.",
 		"backend.tls.insecureSkipVerify": "Accepts any certificate. The default is false.",
 	},

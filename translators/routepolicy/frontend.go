@@ -22,7 +22,12 @@ var (
 	codeInvalid = snapshot.Invalid.Code("CH-ATTACH-001", "Invalid RoutePolicy",
 		"A field of a RoutePolicy is missing or has an invalid value. The previous version stays active unless it is more open. "+
 			"Otherwise an invalid guard or strict setting ("+strings.Join(strictSettings, ", ")+") makes the targeted routes respond with 503, "+
-			"and any other invalid setting is ignored. docs/reference/route-policy.md lists the special cases, such as allow lists.",
+			"and any other invalid setting is ignored. One invalid entry among valid ones is ignored by itself in ipAllow, allowOrigins, "+
+			"audiences, a claim's values, skipFrom, skipGuards, optionalGuards, API keys and htpasswd. A guard's field inside a traffic "+
+			"setting counts as an invalid guard, because it may be indented too far. Of an invalid target or selector, the readable part "+
+			"applies. A wildcard or regular expression in a header name makes its guard invalid, but in externalAuth.requestHeaders only "+
+			"that entry is ignored. In an issuer, audience, claim, query parameter or cookie name, it is compared literally, and makes a "+
+			"deny rule invalid. Put a backslash before a literal * or ^.",
 		"Correct the field that the message names.")
 	codeUnresolved = snapshot.Unresolved.Code("CH-ATTACH-002", "RoutePolicy reference cannot be resolved",
 		"A Secret or the rate limit server that a RoutePolicy needs is missing or unusable. The routes that need the guard respond with 503. "+
