@@ -156,6 +156,10 @@ func manualFixture(t *testing.T) map[objectName]string {
 ---
 {apiVersion: v1, kind: Secret, metadata: {name: shop-tls}, type: kubernetes.io/tls, stringData: {tls.crt: %[2]q, tls.key: %[3]q}}
 ---
+{apiVersion: v1, kind: Secret, metadata: {name: wildcard, namespace: chancery}, type: kubernetes.io/tls, stringData: {tls.crt: %[2]q, tls.key: %[3]q}}
+---
+{apiVersion: v1, kind: Secret, metadata: {name: wildcard, namespace: certificates}, type: kubernetes.io/tls, stringData: {tls.crt: %[2]q, tls.key: %[3]q}}
+---
 {apiVersion: v1, kind: Secret, metadata: {name: collector-ca, namespace: chancery}, stringData: {ca.crt: %[2]q}}
 ---
 {apiVersion: v1, kind: ConfigMap, metadata: {name: partners}, data: {ca.crt: %[2]q}}`

@@ -1,5 +1,5 @@
-# The objects that the examples of docs/reference may refer to. TestReferenceExamplesCompile adds the TLS Secrets shop/shop and shop/shop-tls,
-# and the ConfigMap shop/partners with a CA certificate.
+# The objects that the examples of docs/reference may refer to. TestReferenceExamplesCompile adds the TLS Secrets shop/shop, shop/shop-tls,
+# chancery/wildcard and certificates/wildcard, and the ConfigMap shop/partners with a CA certificate.
 {apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {name: chancery}, spec: {controllerName: chancery.dev/gateway-controller}}
 ---
 {apiVersion: networking.k8s.io/v1, kind: IngressClass, metadata: {name: chancery}, spec: {controller: chancery.dev/ingress-controller}}
@@ -22,6 +22,7 @@ kind: Gateway
 metadata: {name: public, namespace: chancery}
 spec:
   gatewayClassName: chancery
+  allowedListeners: {namespaces: {from: All}}
   listeners: [{name: http, port: 80, protocol: HTTP, allowedRoutes: {namespaces: {from: All}}}]
 ---
 apiVersion: v1
