@@ -1,7 +1,7 @@
 # No traces for health checks
 #
 # With [tracing](docs/reference/gateway-clients.md), Envoy records no spans for the rules with the exact path `/healthz`. An older Envoy ignores the recipe.
-# **This rule reads all routes, so it [slows every edit](docs/performance.md#translators-in-rego) in a large cluster.**
+# **This rule reads all routes, so it [slows every edit](docs/performance.md#figures) in a large cluster.**
 #
 # **Drains:** nothing. **Envoy:** 1.40. **Can admit requests:** no.
 
