@@ -59,9 +59,6 @@ func TestIndexGivesEachReaderAtMostSixFirstPages(t *testing.T) {
 func TestManualDoesNotLinkToInternalPackages(t *testing.T) {
 	t.Parallel()
 	for name, content := range textFiles(t, os.DirFS("../docs")) {
-		if name == "architecture.md" { // It describes the code.
-			continue
-		}
 		links, _ := parseMarkdown(content)
 		for _, link := range links {
 			if strings.HasPrefix(link, "../") && strings.Contains(link, "/internal/") {

@@ -13,7 +13,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/linker"
 )
 
-// pipeline returns the passes of a compile, in order. docs/architecture.md describes each.
+// pipeline returns the passes of a compile, in order. runtime/ARCHITECTURE.md describes each.
 func pipeline() []pass {
 	return []pass{
 		{"wasm-lower", (*Compiler).wasmLower, admitTime},

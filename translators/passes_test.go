@@ -27,7 +27,7 @@ func enforcingCompiler(x translators.Extender) *translators.Compiler {
 }
 
 func TestArchitecturePageListsThePasses(t *testing.T) {
-	page, err := os.ReadFile("../docs/architecture.md")
+	page, err := os.ReadFile("../runtime/ARCHITECTURE.md")
 	if err != nil {
 		t.Fatal(err)
 	}

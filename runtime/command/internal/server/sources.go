@@ -18,7 +18,7 @@ type sourceStage struct {
 }
 
 // sourceStages returns the stages in the order in which a snapshot passes them. Each comment gives the reason for the position, and
-// the longest wait of the first snapshot. docs/architecture.md has the same list.
+// the longest wait of the first snapshot. runtime/ARCHITECTURE.md has the same list.
 func (srv *process) sourceStages(o *gateway.Options) []sourceStage {
 	cluster, _ := o.Source.(*kube.Source) // nil for files
 	readsCluster := o.Snapshots

@@ -15,7 +15,7 @@ import (
 )
 
 func TestArchitecturePageListsTheSourceStages(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/architecture.md")
+	page, err := os.ReadFile("../../../../runtime/ARCHITECTURE.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -34,7 +34,7 @@ type ruleGroup struct {
 
 const alertsIntroduction = `The chart installs the group ~chancery~ with ~metrics.prometheusRule.enabled~, and adds ~chancery-tenants~ with
 ~metrics.prometheusRule.tenantAlerts~. Each alert's ~runbook_url~ links to its section here.
-[Monitoring](monitoring.md#dashboard-and-alerts) explains who gets which alert, and [Respond to an incident](../guides/respond-to-an-incident.md) has a drill.
+[Monitoring](monitoring.md#dashboard-and-alerts) explains who gets which alert.
 
 ~chancery status~ and Chancery's rollbacks run in a pod of the control plane. Commands with ~--cluster~ run on your machine.
 
@@ -47,7 +47,7 @@ With the chart value ~daemonSet~, use ~daemonset/chancery~ in combined mode. The
 
 ## The way back
 
-~chancery status~ lists the [recent changes](operations.md#recent-changes). **Undo a change only if its time matches the start of the problem, and it can explain the problem.**
+~chancery status~ lists the [recent changes](../guides/troubleshoot.md#recent-changes). **Undo a change only if its time matches the start of the problem, and it can explain the problem.**
 The newest change is often unrelated, as in an outage of DNS, and undoing it can remove a guard. An alert fires some minutes after the start, so take that time from the dashboard.
 
 If Flux or Argo CD applies the object, revert the commit, or the next sync restores it.
@@ -56,7 +56,7 @@ If Flux or Argo CD applies the object, revert the commit, or the next sync resto
 |---|---|
 | ~^~ or ~-~ before an object | ~kubectl apply~ of its earlier version |
 | ~+~ before an object | ~kubectl delete~. **That also removes the object's guards.** |
-| A policy of ~--policies~ | [~chancery policy rollback~](operations.md#undo-a-change) |
+| A policy of ~--policies~ | [~chancery policy rollback~](../guides/troubleshoot.md#undo-a-change) |
 | ~^~ before a Translator or Wasm module | ~chancery module rollback NAME~. It never unloads a first version, so delete a new one. |`
 
 // whereStatusRuns is repeated in the runbooks, because an alert's link skips the introduction.

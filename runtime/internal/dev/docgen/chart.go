@@ -23,7 +23,7 @@ func ChartValues(text string) (string, error) {
 		return "", fmt.Errorf("decoding the chart's values: %w", err)
 	}
 	p := newPage("Chart values", "These are the defaults of [values.yaml](../../runtime/deploy/chart/values.yaml). "+
-		"The [installation](install.md) adds other values files.\n"+
+		"The [installation](../guides/install.md) adds other values files.\n"+
 		"A value with the name of a Kubernetes field, such as `tolerations`, sets that field.")
 	p.table("Value", "Default", "Description")
 	err := p.values("", document.Content[0])

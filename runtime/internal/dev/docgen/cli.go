@@ -22,7 +22,7 @@ func CLI(root *cobra.Command) string {
 		p.row("["+c.CommandPath()+"](#"+strings.ReplaceAll(c.CommandPath(), " ", "-")+")", prose(c.Short))
 	}
 	shared := inputFlags(commands)
-	p.block("## Input flags\n\nThese flags select the [input](input.md). Each command lists those that it takes.")
+	p.block("## Input flags\n\nThese flags select the [input](../guides/check.md). Each command lists those that it takes.")
 	p.flags(slices.Collect(maps.Values(shared)))
 	for _, c := range commands {
 		p.block("## %s", c.CommandPath())
@@ -116,7 +116,7 @@ func Settings() string {
 	p := newPage("Settings", "Each setting is read from the first of these sources that sets it:\n\n"+
 		"1. The flag, such as `--drain-time 30s`. A repeated flag adds to a list, and is otherwise an error. Turn a boolean off with `--validator=false`.\n"+
 		"2. Its environment variable, such as `CHANCERY_DRAIN_TIME`. An empty variable is ignored.\n"+
-		"3. The other variables in the table, most of which are [Emissary's](emissary.md#environment-variables).\n"+
+		"3. The other variables in the table, most of which are [Emissary's](../guides/emissary-migration.md#environment-variables).\n"+
 		"4. The key, such as `drain-time: 30s`, in `./"+settings.File+"` or in the file that `--config` or `CHANCERY_CONFIG` names.\n"+
 		"   A setting of type `list` also accepts a YAML list there, such as `policies: [guardrails, labels]`.\n\n"+
 		"`chancery settings` prints each effective value and its source.")

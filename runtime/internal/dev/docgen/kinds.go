@@ -19,7 +19,7 @@ import (
 func Kinds(streams ...[]byte) (kinds, routePolicy string, err error) {
 	p := newPage("Kinds", "Chancery provides the CRDs in the first table. Field tables describe `spec` in the newest version.\n"+
 		"Each kind of `getambassador.io` also has `ambassador_id`, which lists the installations that the object is for. Its default is `[\"default\"]`.\n"+
-		"[Wasm modules](wasm-modules.md) can add more kinds.")
+		"[Wasm modules](../guides/wasm-modules.md) can add more kinds.")
 	p.table("Kind", "Group", "Versions", "Scope")
 	details, provided := &page{listed: map[string]listedField{}}, map[snapshot.GroupKind]bool{}
 	for _, stream := range streams {
@@ -57,7 +57,7 @@ func Kinds(streams ...[]byte) (kinds, routePolicy string, err error) {
 			others[k.Group] = append(others[k.Group], k.Kind)
 		}
 	}
-	p.block("Chancery also reads these kinds. See [Gateway API](gateway-api.md), [Ingress](ingress.md) and [Emissary](emissary.md) for the supported fields.")
+	p.block("Chancery also reads these kinds. See [Gateway API](gateway-api.md), [Ingress](ingress.md) and [Emissary](../guides/emissary-migration.md) for the supported fields.")
 	p.table("Group", "Kinds")
 	for _, group := range slices.Sorted(maps.Keys(others)) {
 		p.row(cmp.Or(code(group), "core"), strings.Join(others[group], ", "))

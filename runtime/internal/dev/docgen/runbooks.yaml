@@ -41,16 +41,16 @@ runbooks:
     back: object
   EnvoyAtLimit:
     meaning: >-
-      Envoy rejects clients of all teams, although its pods are ready. The label `limit` names the [client limit](operations.md#client-limits): `connections` or `memory`.
+      Envoy rejects clients of all teams, although its pods are ready. The label `limit` names the [client limit](../guides/troubleshoot.md#client-limits): `connections` or `memory`.
       Add Envoy pods, or raise `--max-connections` or `resources.limits.memory`. For `memory`, then find the cause as for [`ChanceryEnvoyShedsLoad`](#chanceryenvoyshedsload).
     commands: [chancery status, kubectl -n chancery top pods]
   EnvoyShedsLoad:
     meaning: |-
-      In the last five minutes, Envoy has ended streams to free memory, or its heap has stayed above 80% of [its limit](operations.md#client-limits). Any team can then lose WebSockets, long polls and large downloads, because Envoy [ends what holds memory without progress](../performance.md#when-one-team-fills-the-heap).
+      In the last five minutes, Envoy has ended streams to free memory, or its heap has stayed above 80% of [its limit](../guides/troubleshoot.md#client-limits). Any team can then lose WebSockets, long polls and large downloads, because Envoy [ends what holds memory without progress](../performance.md#when-one-team-fills-the-heap).
       A peak between two scrapes does not appear in the pressure, so the alert also fires on a jump of idle timeouts within one minute. A backend that falls silent on all its streams at once causes that too.
       If the heap is full during ordinary traffic, raise `resources.limits.memory`. Otherwise, find the backend for which Envoy holds the data.
 
-      `chancery status` [lists those backends and their tenants](operations.md#envoys-heap) for the Envoy in its own pod, so run it in the pod that the alert names. In split mode, it cannot ask Envoy. Use these queries instead:
+      `chancery status` [lists those backends and their tenants](../guides/troubleshoot.md#envoys-heap) for the Envoy in its own pod, so run it in the pod that the alert names. In split mode, it cannot ask Envoy. Use these queries instead:
 
       ```promql
       # The heap's pressure in percent, for each pod
@@ -73,7 +73,7 @@ runbooks:
     meaning: A call of the API server failed in the last 30 minutes. Often a firewall or NetworkPolicy blocks the pods' port 9443.
     commands: [kubectl -n chancery get endpointslices -l kubernetes.io/service-name=chancery-webhook, chancery check --cluster]
   NotReady:
-    meaning: A pod fails its [readiness check](operations.md#readiness). The alert is critical if most pods of the workload do.
+    meaning: A pod fails its [readiness check](../guides/troubleshoot.md#readiness). The alert is critical if most pods of the workload do.
     commands: [kubectl -n chancery logs POD]
     back: release
   PodDown:
@@ -136,7 +136,7 @@ runbooks:
     commands: [chancery status]
     back: change
   ConfigErrors:
-    meaning: A source such as `--policies`, a cluster-scoped object or an object in a [platform namespace](tenants.md#platform-namespaces) has an error. Gateways, Listeners and gateway-wide objects in namespaces without a Tenant count too.
+    meaning: A source such as `--policies`, a cluster-scoped object or an object in a [platform namespace](../guides/tenants.md#platform-namespaces) has an error. Gateways, Listeners and gateway-wide objects in namespaces without a Tenant count too.
     commands: [chancery check --cluster]
     back: object
   PolicyFailed:
@@ -157,7 +157,7 @@ runbooks:
     meaning: Reviews [timed out](admission-webhook.md#large-releases), and their objects were admitted.
     commands: [chancery check --cluster]
   RevisionHeld:
-    meaning: A revision waits for [a confirmation](rollouts.md#limit-the-routes-that-a-change-stops). The previous one stays active.
+    meaning: A revision waits for [a confirmation](../guides/guardrails.md#limit-the-routes-that-a-change-stops). The previous one stays active.
     commands: [chancery status]
     back: object
   CertificateExpiring:
@@ -168,7 +168,7 @@ runbooks:
     commands: [kubectl get events -A --field-selector reason=CertificateExpired]
   CertificateLostHosts:
     meaning: >-
-      A served host [has lost its name in its certificate](operations.md#a-certificate-loses-a-host), so clients that check the name reject it.
+      A served host [has lost its name in its certificate](../guides/troubleshoot.md#a-certificate-loses-a-host), so clients that check the name reject it.
       The alert is critical if one Secret outside all Tenants has lost hosts of three namespaces. Otherwise it is a warning for the Secret's Tenant, or else for the platform.
       Issue a certificate that names the hosts. Restore the previous Secret only if its key has not leaked. The alert ends after an hour, or when Chancery restarts, even if the names are still missing.
       `chancery explain --cluster https://HOST/` is the check that lasts: it notes a missing name until the certificate has it.
@@ -190,7 +190,7 @@ runbooks:
     commands: [chancery status]
     back: change
   StateNotShared:
-    meaning: The replicas cannot write their [shared Secrets](state.md#replicas).
+    meaning: The replicas cannot write their [shared Secrets](failures.md#replicas).
     commands: [kubectl -n chancery logs POD]
     back: release
   TenantCertificateExpired:
