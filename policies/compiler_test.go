@@ -11,11 +11,11 @@ import (
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators"
-	"github.com/chancery-gateway/chancery/translators/emissary"
-	"github.com/chancery-gateway/chancery/translators/gatewayapi"
-	"github.com/chancery-gateway/chancery/translators/ingress"
-	"github.com/chancery-gateway/chancery/translators/knative"
-	"github.com/chancery-gateway/chancery/translators/routepolicy"
+	"github.com/chancery-gateway/chancery/translators/frontend/emissary"
+	"github.com/chancery-gateway/chancery/translators/frontend/gatewayapi"
+	"github.com/chancery-gateway/chancery/translators/frontend/ingress"
+	"github.com/chancery-gateway/chancery/translators/frontend/knative"
+	"github.com/chancery-gateway/chancery/translators/frontend/routepolicy"
 )
 
 // compiler has every front end. It has no built-in tenancy, so that only policies deny.

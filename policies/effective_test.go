@@ -8,10 +8,10 @@ import (
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
-	"github.com/chancery-gateway/chancery/translators/emissary"
-	"github.com/chancery-gateway/chancery/translators/gatewayapi"
-	"github.com/chancery-gateway/chancery/translators/knative"
-	"github.com/chancery-gateway/chancery/translators/routepolicy"
+	"github.com/chancery-gateway/chancery/translators/frontend/emissary"
+	"github.com/chancery-gateway/chancery/translators/frontend/gatewayapi"
+	"github.com/chancery-gateway/chancery/translators/frontend/knative"
+	"github.com/chancery-gateway/chancery/translators/frontend/routepolicy"
 )
 
 // libraryCompiler returns a compiler that enforces one library policy in the namespace shop.

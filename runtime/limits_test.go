@@ -19,7 +19,7 @@ func TestLimitsPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ row, text, dir, name string }{
-		{"Manifest file", "above %s", "snapshot/files", "streamAbove"},
+		{"Manifest file", "above %s", "snapshot/source/files", "streamAbove"},
 		{"One document", "| %s;", "snapshot/manifest", "MaxFile"},
 		{"YAML document", "| %s", "snapshot/manifest", "maxYAMLDocument"},
 		{"YAML document", "and %s list", "snapshot/manifest", "maxEntries"},
@@ -41,7 +41,7 @@ func TestLimitsPage(t *testing.T) {
 		{"Rego module", " %s levels", "policies/engine", "maxDepth"},
 		{"Wasm module", "| %s", "wasm", "maxModuleBytes"},
 		{"Wasm module", "manifest of %s", "wasm", "maxManifestBytes"},
-		{"Settings file", "| %s", "runtime/settings", "maxFileSize"},
+		{"Settings file", "| %s", "runtime/internal/settings", "maxFileSize"},
 	} {
 		_, row, _ := strings.Cut(string(page), "\n| "+c.row)
 		row, _, _ = strings.Cut(row, "\n")

@@ -7,7 +7,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
-	"github.com/chancery-gateway/chancery/translators/internal/attach"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/attach"
 )
 
 // CodeRestrictedRewrite warns about a rewrite that bypasses a RoutePolicy's restrictedPaths.

@@ -12,7 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/shapes"
 	"github.com/chancery-gateway/chancery/translators"
-	"github.com/chancery-gateway/chancery/translators/internal/layout"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/layout"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
 )

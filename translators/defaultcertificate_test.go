@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/frontend/emissary"
 )
 
 func TestTeamsHostLeavesTheDefaultCertificateToIngressRules(t *testing.T) {

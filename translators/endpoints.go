@@ -8,10 +8,10 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
-	"github.com/chancery-gateway/chancery/translators/internal/confine"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/confine"
 	"github.com/chancery-gateway/chancery/translators/internal/serviceport"
-	"github.com/chancery-gateway/chancery/translators/internal/sessions"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/ir/sessions"
 )
 
 // endpointTable caches the endpoint sets that the program's clusters request. A set depends on its request, the Service, the Service's

@@ -6,7 +6,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/envoy"
-	"github.com/chancery-gateway/chancery/translators/internal/confine"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/confine"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators/envoy"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/linker"
 	"github.com/chancery-gateway/chancery/translators/ir"
-	"github.com/chancery-gateway/chancery/translators/linker"
 )
 
 // Extender modifies the compiler's intermediate results between passes.

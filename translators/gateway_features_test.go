@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/gateway-api/pkg/features"
 
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/translators/gatewayapi"
+	"github.com/chancery-gateway/chancery/translators/frontend/gatewayapi"
 )
 
 // featureSample uses a feature, and names the part of the IR that shows its effect.

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/translators"
-	"github.com/chancery-gateway/chancery/translators/emissary"
-	"github.com/chancery-gateway/chancery/translators/gatewayapi"
+	"github.com/chancery-gateway/chancery/translators/frontend/emissary"
+	"github.com/chancery-gateway/chancery/translators/frontend/gatewayapi"
 )
 
 const internalOnGKE = "networking.gke.io/load-balancer-type: Internal"

@@ -12,11 +12,11 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators"
-	"github.com/chancery-gateway/chancery/translators/emissary"
-	"github.com/chancery-gateway/chancery/translators/gatewayapi"
-	"github.com/chancery-gateway/chancery/translators/ingress"
+	"github.com/chancery-gateway/chancery/translators/frontend/emissary"
+	"github.com/chancery-gateway/chancery/translators/frontend/gatewayapi"
+	"github.com/chancery-gateway/chancery/translators/frontend/ingress"
+	"github.com/chancery-gateway/chancery/translators/frontend/routepolicy"
 	"github.com/chancery-gateway/chancery/translators/ir"
-	"github.com/chancery-gateway/chancery/translators/routepolicy"
 )
 
 // pair is a self-signed certificate with its key, base64 of PEM as a Secret holds it.

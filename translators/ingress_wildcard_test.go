@@ -3,7 +3,7 @@ package translators_test
 import (
 	"testing"
 
-	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/frontend/emissary"
 )
 
 func TestWildcardIngressYieldsOnlyToExactHostsOfThisInstallation(t *testing.T) {

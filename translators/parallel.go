@@ -3,8 +3,8 @@ package translators
 import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/internal/parallel"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/linker"
 	"github.com/chancery-gateway/chancery/translators/ir"
-	"github.com/chancery-gateway/chancery/translators/linker"
 )
 
 // concurrentFrontEnd is implemented by front ends whose Lower may run for several objects at once.

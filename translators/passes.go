@@ -8,9 +8,9 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/envoy"
-	"github.com/chancery-gateway/chancery/translators/internal/layout"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/layout"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/linker"
 	"github.com/chancery-gateway/chancery/translators/ir"
-	"github.com/chancery-gateway/chancery/translators/linker"
 )
 
 // pipeline returns the passes of a compile, in order. runtime/ARCHITECTURE.md describes each.

@@ -12,7 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators"
-	"github.com/chancery-gateway/chancery/translators/internal/attach"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/attach"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 

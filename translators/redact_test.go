@@ -7,7 +7,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
-	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/frontend/emissary"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 

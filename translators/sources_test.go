@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/translators/frontend/routepolicy"
 	"github.com/chancery-gateway/chancery/translators/ir"
-	"github.com/chancery-gateway/chancery/translators/routepolicy"
 )
 
 // routesOfKind returns the routes of a kind of object.

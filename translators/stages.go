@@ -4,11 +4,11 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/envoy"
-	"github.com/chancery-gateway/chancery/translators/internal/attach"
-	"github.com/chancery-gateway/chancery/translators/internal/discovery"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/attach"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/discovery"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/linker"
 	"github.com/chancery-gateway/chancery/translators/internal/targets"
 	"github.com/chancery-gateway/chancery/translators/ir"
-	"github.com/chancery-gateway/chancery/translators/linker"
 )
 
 // The Compiler holds its stages through these interfaces, in the order of the passes. Their caches are generic types, and Go would

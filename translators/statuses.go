@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/linker"
 	"github.com/chancery-gateway/chancery/translators/ir"
-	"github.com/chancery-gateway/chancery/translators/linker"
 )
 
 // statusTracker combines the statuses from the front ends with the linker's rejections and the number of routes on each listener. A

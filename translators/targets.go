@@ -2,9 +2,9 @@ package translators
 
 import (
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/linker"
 	"github.com/chancery-gateway/chancery/translators/internal/targets"
 	"github.com/chancery-gateway/chancery/translators/ir"
-	"github.com/chancery-gateway/chancery/translators/linker"
 )
 
 // resolveTargets adds the edits that attach RoutePolicies by annotations and selectors, and records the diagnostics and statuses

@@ -12,9 +12,9 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
-	"github.com/chancery-gateway/chancery/translators/internal/attach"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/attach"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/linker"
 	"github.com/chancery-gateway/chancery/translators/ir"
-	"github.com/chancery-gateway/chancery/translators/linker"
 )
 
 var kindWidget = snapshot.GroupKind{Group: "example.com", Kind: "Widget"}

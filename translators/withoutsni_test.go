@@ -7,8 +7,8 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators"
-	"github.com/chancery-gateway/chancery/translators/emissary"
-	"github.com/chancery-gateway/chancery/translators/gatewayapi"
+	"github.com/chancery-gateway/chancery/translators/frontend/emissary"
+	"github.com/chancery-gateway/chancery/translators/frontend/gatewayapi"
 	"github.com/chancery-gateway/chancery/translators/simulator"
 	"github.com/chancery-gateway/chancery/translators/simulator/simtest"
 )

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/translators/internal/sessions"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/ir/sessions"
 )
 
 // With zone routing, endpoint sets carry the zone hints of their EndpointSlices. The sets are the same for all proxies, and the xDS

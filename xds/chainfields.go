@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/chancery-gateway/chancery/snapshot/protofield"
+	"github.com/chancery-gateway/chancery/translators/ir/protofield"
 )
 
 // This file reads and edits encoded filter chains. Decoding a listener with thousands of certificates would delay each of its edits.

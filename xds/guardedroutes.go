@@ -9,8 +9,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/chancery-gateway/chancery/snapshot/protofield"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/ir/protofield"
 )
 
 // A request passes the guards of its filter chain, such as the AuthService, and those of its route. Envoy updates the two separately, and

@@ -6,8 +6,8 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/chancery-gateway/chancery/snapshot/protofield"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/ir/protofield"
 )
 
 // Envoy frees a split manager a moment after its chain. If an HTTP filter of that manager is updated through ECDS in that moment,

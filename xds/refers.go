@@ -3,7 +3,7 @@ package xds
 import (
 	"bytes"
 
-	"github.com/chancery-gateway/chancery/snapshot/protofield"
+	"github.com/chancery-gateway/chancery/translators/ir/protofield"
 )
 
 // refers reports whether an encoded message contains a string for which matches returns true, at any depth and including

@@ -18,7 +18,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/chancery-gateway/chancery/snapshot/porttest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/shapes"
 )
 

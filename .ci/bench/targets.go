@@ -11,9 +11,9 @@ var suite = [][3]string{
 	{"./translators", "^BenchmarkProcess$/=10000$", "3x"},
 	{"./translators", "^BenchmarkWarm$/./=10000$", "200x"},
 	{"./translators", "^BenchmarkRoutePolicies$", "15x"},
-	{"./runtime/endtoend", "^BenchmarkMappingToACK$", "20x"},
-	{"./runtime/endtoend", "^BenchmarkModuleOverhead$", "3x"},
-	{"./runtime/gateway", "^BenchmarkFleet$", "3x"},
+	{"./runtime/internal/dev/endtoend", "^BenchmarkMappingToACK$", "20x"},
+	{"./runtime/internal/dev/endtoend", "^BenchmarkModuleOverhead$", "3x"},
+	{"./runtime/internal/server/gateway", "^BenchmarkFleet$", "3x"},
 }
 
 // target is a measurement, divided by the same measurement of a baseline if there is one, with its upper limit.

@@ -67,7 +67,7 @@ func TestDiagnosticsPageInBrowser(t *testing.T) {
 func startEditedDemo(t *testing.T) *served {
 	d := startDemo(t)
 	add := func(from, to string) {
-		data, err := os.ReadFile(filepath.Join("../demo", from))
+		data, err := os.ReadFile(filepath.Join("../internal/server/demo", from))
 		if err != nil {
 			t.Fatal(err)
 		}

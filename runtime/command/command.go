@@ -25,10 +25,10 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/modulecmd"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/policycmd"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/server"
+	"github.com/chancery-gateway/chancery/runtime/internal/proxy/supervisor"
+	"github.com/chancery-gateway/chancery/runtime/internal/settings"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/ballast"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
-	"github.com/chancery-gateway/chancery/runtime/settings"
-	"github.com/chancery-gateway/chancery/runtime/supervisor"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 

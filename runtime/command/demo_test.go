@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chancery-gateway/chancery/runtime/demo"
 	"github.com/chancery-gateway/chancery/runtime/internal/dev/gatewaytest"
 	"github.com/chancery-gateway/chancery/runtime/internal/dev/guidetest"
-	"github.com/chancery-gateway/chancery/snapshot/porttest"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/demo"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
 
 // TestReadme follows the README's examples and the guide to incidents in the directory of a running demo.

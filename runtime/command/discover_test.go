@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
 )
 

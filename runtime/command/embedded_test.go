@@ -17,8 +17,8 @@ import (
 func TestConcurrentEmbeddedCompilesEqualTheCommand(t *testing.T) {
 	const data = "../compiler/testdata/"
 	o := compiler.Options{
-		Paths:    []string{data + "site.yaml", data + "denied.yaml", "../../testdata/quickstart", "../demo/tour/manifests"},
-		Policies: []string{data + "guardrails"}, Modules: "../demo/tour/modules", Envoy: testenv.Envoy(t),
+		Paths:    []string{data + "site.yaml", data + "denied.yaml", "../../testdata/quickstart", "../internal/server/demo/tour/manifests"},
+		Policies: []string{data + "guardrails"}, Modules: "../internal/server/demo/tour/modules", Envoy: testenv.Envoy(t),
 	}
 	dir := t.TempDir()
 	args := []string{"compile", "-o", dir, "--policies", o.Policies[0], "--modules", o.Modules, "--envoy", o.Envoy, "--cluster-domain=cluster.local"}

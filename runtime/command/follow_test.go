@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
 )
 
 func officeGuard(route, addresses string) string {

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chancery-gateway/chancery/snapshot/porttest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/browser"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
 
 func TestPageOpensWithRoutesByTenant(t *testing.T) {

@@ -18,8 +18,8 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/dev/gatewaytest"
 	"github.com/chancery-gateway/chancery/runtime/report"
-	"github.com/chancery-gateway/chancery/snapshot/porttest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
 
 const teams = "../../policies/testdata/teams"

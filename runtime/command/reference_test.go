@@ -6,15 +6,15 @@ import (
 	"os"
 	"testing"
 
-	"github.com/chancery-gateway/chancery/runtime/command/internal/brake"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/server"
 	"github.com/chancery-gateway/chancery/runtime/deploy"
-	"github.com/chancery-gateway/chancery/runtime/gateway"
 	"github.com/chancery-gateway/chancery/runtime/internal/dev/docgen"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/brake"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/gateway"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/metrics"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/webhook"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/memory"
-	"github.com/chancery-gateway/chancery/runtime/metrics"
-	"github.com/chancery-gateway/chancery/runtime/webhook"
 	"github.com/chancery-gateway/chancery/wasm"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
 )
 
 // conditionalChart has a route whose address list depends on values, and a second guard that depends on the cluster's APIs.

@@ -19,11 +19,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chancery-gateway/chancery/runtime/demo"
 	"github.com/chancery-gateway/chancery/runtime/internal/dev/gatewaytest"
-	"github.com/chancery-gateway/chancery/runtime/supervisor"
-	"github.com/chancery-gateway/chancery/snapshot/porttest"
+	"github.com/chancery-gateway/chancery/runtime/internal/proxy/supervisor"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/demo"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
 
 func certificate(t *testing.T, dir string) {

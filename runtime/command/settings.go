@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
+	"github.com/chancery-gateway/chancery/runtime/internal/settings"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
-	"github.com/chancery-gateway/chancery/runtime/settings"
 )
 
 func settingsCommand(env *cli.Env) *cobra.Command {

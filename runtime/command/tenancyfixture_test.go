@@ -11,17 +11,17 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/policies"
-	"github.com/chancery-gateway/chancery/runtime/demo"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/demo"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators"
-	"github.com/chancery-gateway/chancery/translators/emissary"
-	"github.com/chancery-gateway/chancery/translators/gatewayapi"
-	"github.com/chancery-gateway/chancery/translators/ingress"
-	"github.com/chancery-gateway/chancery/translators/knative"
-	"github.com/chancery-gateway/chancery/translators/routepolicy"
+	"github.com/chancery-gateway/chancery/translators/frontend/emissary"
+	"github.com/chancery-gateway/chancery/translators/frontend/gatewayapi"
+	"github.com/chancery-gateway/chancery/translators/frontend/ingress"
+	"github.com/chancery-gateway/chancery/translators/frontend/knative"
+	"github.com/chancery-gateway/chancery/translators/frontend/routepolicy"
 	"github.com/chancery-gateway/chancery/translators/simulator"
 )
 

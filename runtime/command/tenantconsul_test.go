@@ -11,9 +11,9 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
-	"github.com/chancery-gateway/chancery/runtime/settings"
+	"github.com/chancery-gateway/chancery/runtime/internal/settings"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/consul"
+	"github.com/chancery-gateway/chancery/snapshot/source/consul"
 )
 
 // scriptedSource delivers the snapshots of a function and then ends.

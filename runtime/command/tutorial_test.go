@@ -11,9 +11,9 @@ import (
 	"testing/fstest"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/dev/guidetest"
-	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
-	"github.com/chancery-gateway/chancery/snapshot/porttest"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
 )
 

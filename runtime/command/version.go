@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
+	"github.com/chancery-gateway/chancery/runtime/internal/proxy/supervisor"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
-	"github.com/chancery-gateway/chancery/runtime/supervisor"
 )
 
 // Version is the release. `make build` sets it by -ldflags.

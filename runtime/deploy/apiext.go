@@ -10,8 +10,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/chancery-gateway/chancery/runtime/apiext"
-	"github.com/chancery-gateway/chancery/runtime/status"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/apiext"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/status"
 )
 
 //go:embed apiext.yaml.tmpl

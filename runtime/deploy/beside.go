@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"text/template"
 
-	"github.com/chancery-gateway/chancery/runtime/apiext"
-	"github.com/chancery-gateway/chancery/runtime/status"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/apiext"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/status"
 )
 
 //go:embed beside.yaml.tmpl

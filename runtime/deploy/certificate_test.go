@@ -6,9 +6,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
-	"github.com/chancery-gateway/chancery/snapshot/porttest"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
 
 func TestPreviousCertificateShowsOnItsUsers(t *testing.T) {

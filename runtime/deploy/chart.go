@@ -11,9 +11,9 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	policy "github.com/chancery-gateway/chancery/policies/api"
-	"github.com/chancery-gateway/chancery/runtime/apiext"
-	"github.com/chancery-gateway/chancery/runtime/status"
-	"github.com/chancery-gateway/chancery/snapshot/kube"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/apiext"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/status"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube"
 )
 
 //go:generate go run ./generate/chart chart

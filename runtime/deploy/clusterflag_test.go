@@ -17,7 +17,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command"
 	"github.com/chancery-gateway/chancery/runtime/deploy"
 	"github.com/chancery-gateway/chancery/runtime/report"
-	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
 )
 
 // againstCluster runs a command line for one namespace.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
 )
 
 func TestClusterFlagComparesFluxObjectsAndAssumesNothing(t *testing.T) {

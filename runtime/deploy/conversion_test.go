@@ -15,10 +15,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/chancery-gateway/chancery/runtime/apiext"
 	"github.com/chancery-gateway/chancery/runtime/deploy"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/apiext"
 	"github.com/chancery-gateway/chancery/snapshot/api"
-	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
 )
 
 // Every object that Emissary's CRDs accept is read back unchanged in its own version, and equals the result of conversion in the

@@ -10,12 +10,12 @@ import (
 	"text/template"
 
 	policy "github.com/chancery-gateway/chancery/policies/api"
+	"github.com/chancery-gateway/chancery/runtime/internal/cluster/replicas"
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/tenantreport"
-	"github.com/chancery-gateway/chancery/runtime/internal/replicas"
-	"github.com/chancery-gateway/chancery/runtime/modules"
-	"github.com/chancery-gateway/chancery/runtime/status"
-	"github.com/chancery-gateway/chancery/runtime/webhook"
-	"github.com/chancery-gateway/chancery/snapshot/kube"
+	"github.com/chancery-gateway/chancery/runtime/internal/modules"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/status"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/webhook"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube"
 )
 
 //go:generate go run ./generate crds.yaml install.yaml

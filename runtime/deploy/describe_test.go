@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/deploy"
-	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
-	"github.com/chancery-gateway/chancery/snapshot/porttest"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
 
 // The gateway has the chart's role, and the team has only the chart's view of its namespace.

@@ -8,7 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/chancery-gateway/chancery/runtime/deploy"
-	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
 )
 
 // Helm 3 creates an object with its nulls, and the API server drops those that are not nullable.

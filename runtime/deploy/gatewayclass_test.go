@@ -7,7 +7,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
-	"github.com/chancery-gateway/chancery/translators/gatewayapi"
+	"github.com/chancery-gateway/chancery/translators/frontend/gatewayapi"
 )
 
 // TestGatewayClassMatchesDefaults checks that a default installation serves the GatewayClass that users apply.

@@ -11,7 +11,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
 )
 
 // knativeIngresses is a minimal version of Knative's CRD, with a status subresource and no schema.

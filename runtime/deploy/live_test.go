@@ -29,9 +29,9 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command"
 	"github.com/chancery-gateway/chancery/runtime/deploy"
 	"github.com/chancery-gateway/chancery/runtime/internal/dev/gatewaytest"
-	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
-	"github.com/chancery-gateway/chancery/snapshot/porttest"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
 
 // asProgram lets the test binary be the program, so that tests can measure it and kill it.

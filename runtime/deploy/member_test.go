@@ -15,9 +15,9 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/deploy"
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/tenantreport"
-	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
-	"github.com/chancery-gateway/chancery/snapshot/porttest"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
 
 // company is an installation with a login on the Gateway staff, none on the Gateway public, and guardrails.

@@ -9,8 +9,8 @@ import (
 
 	coordination "k8s.io/client-go/kubernetes/typed/coordination/v1"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/replicas"
-	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
+	"github.com/chancery-gateway/chancery/runtime/internal/cluster/replicas"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
 )

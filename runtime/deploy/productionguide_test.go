@@ -14,9 +14,9 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/secretdata"
 	"github.com/chancery-gateway/chancery/runtime/internal/dev/guidetest"
-	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
-	"github.com/chancery-gateway/chancery/snapshot/porttest"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
 
 const productionGuide = "production"

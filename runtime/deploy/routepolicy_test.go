@@ -12,9 +12,9 @@ import (
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/runtime/deploy"
-	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
-	"github.com/chancery-gateway/chancery/snapshot/porttest"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
 
 func TestRoutePolicyInACluster(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
-	"github.com/chancery-gateway/chancery/snapshot/porttest"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
 
 // TestOnlyNamedSecretsAreRead runs a gateway with --policies, a manifest directory and a default certificate.

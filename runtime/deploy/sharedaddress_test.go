@@ -10,8 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
-	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
-	"github.com/chancery-gateway/chancery/snapshot/porttest"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
 
 // The Gateway comes first, because an older Gateway would take the Ingress's port without its annotation.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chancery-gateway/chancery/snapshot/porttest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
 
 // upgradedTenant has the grants that strict tenancy needs, and a login. The proxy, and not Envoy, verifies a salted hash, so it needs

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
 )
 
 // steadyChanges moves an endpoint and edits a route once a second, both of which carry traffic. No request may fail, and the

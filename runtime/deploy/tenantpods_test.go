@@ -15,8 +15,8 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/command"
 	"github.com/chancery-gateway/chancery/runtime/deploy"
-	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
-	"github.com/chancery-gateway/chancery/snapshot/porttest"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
 
 // TestTenantEndpointsMustBeOwnPods moves one address between the Pods of two namespaces, while a tenant's EndpointSlice lists it.

@@ -14,8 +14,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/chancery-gateway/chancery/runtime/modules"
-	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
+	"github.com/chancery-gateway/chancery/runtime/internal/modules"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
 )
 

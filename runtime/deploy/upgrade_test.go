@@ -21,9 +21,9 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/dev/gatewaytest"
 	"github.com/chancery-gateway/chancery/runtime/internal/dev/guidetest"
-	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
-	"github.com/chancery-gateway/chancery/snapshot/porttest"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
 
 // previousRelease returns the binary of 0.15.0. .ci/previous-release puts its chart and CRDs next to it.

@@ -7,7 +7,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// runtime/endtoend tests the retries on Envoy.
+// runtime/internal/dev/endtoend tests the retries on Envoy.
 func TestRetryExpressionFollowsItsRoutes(t *testing.T) {
 	prog, e := large(40, 2), NewEmitter(Options{})
 	e.Emit(prog)

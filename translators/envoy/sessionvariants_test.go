@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/filters"
-	"github.com/chancery-gateway/chancery/translators/internal/attach"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/attach"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 

@@ -21,7 +21,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
-	"github.com/chancery-gateway/chancery/translators/internal/layout"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/layout"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 

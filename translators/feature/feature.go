@@ -14,7 +14,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/destination"
-	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/frontend/emissary"
 	"github.com/chancery-gateway/chancery/translators/internal/clustername"
 	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/internal/tlssecret"

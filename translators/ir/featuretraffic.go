@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/chancery-gateway/chancery/translators/internal/sessions"
+	"github.com/chancery-gateway/chancery/translators/ir/sessions"
 )
 
 // String implements FeatureConfig.

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/translators/internal/sessions"
+	"github.com/chancery-gateway/chancery/translators/ir/sessions"
 )
 
 // Standby is the backend.standby of a RoutePolicy: a port of a Service in the policy's namespace.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chancery-gateway/chancery/translators/internal/layout"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/layout"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
-	"github.com/chancery-gateway/chancery/translators/internal/layout"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/layout"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 

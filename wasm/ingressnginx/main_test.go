@@ -9,7 +9,7 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/sdk"
 )
 
-// runtime/endtoend tests each annotation on Envoy.
+// runtime/internal/dev/endtoend tests each annotation on Envoy.
 
 func annotated(name, value string) *ingress {
 	return newIngress(sdk.Item{}, map[string]string{annotationPrefix + name: value}, &reporter{target: &sdk.Target{}, out: &sdk.Output{}, seen: map[string]bool{}})

@@ -12,9 +12,9 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
 	"github.com/chancery-gateway/chancery/translators"
-	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/envoy"
-	"github.com/chancery-gateway/chancery/translators/ingress"
+	"github.com/chancery-gateway/chancery/translators/frontend/emissary"
+	"github.com/chancery-gateway/chancery/translators/frontend/ingress"
 )
 
 // TestCases checks that Envoy accepts the output of the golden cases, both as units and as whole resources.

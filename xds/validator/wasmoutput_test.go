@@ -50,7 +50,7 @@ func (h *editable) filter(name string, config proto.Message) {
 	h.manager.HttpFilters = slices.Insert(h.manager.HttpFilters, n, &hcmv3.HttpFilter{Name: name, ConfigType: &hcmv3.HttpFilter_TypedConfig{TypedConfig: mustAny(config)}})
 }
 
-// moduleRun injects one fault into the resources of a program, in the way that runtime/modules applies a Wasm module's
+// moduleRun injects one fault into the resources of a program, in the way that runtime/internal/modules applies a Wasm module's
 // edits.
 type moduleRun struct {
 	program *ir.Program
@@ -58,7 +58,7 @@ type moduleRun struct {
 	// raw are the resources with the fault, before any rule is checked. lost are those that must not be served.
 	raw     ir.ResourceSet
 	lost    map[resourceName]bool
-	written map[string]*ir.Resource // the last resource built from each text, cached as in runtime/modules
+	written map[string]*ir.Resource // the last resource built from each text, cached as in runtime/internal/modules
 }
 
 type resourceName struct{ url, name string }

@@ -62,7 +62,7 @@ func definitions(file string) error {
 	}
 	defer os.RemoveAll(dir)
 	cmd := exec.Command("go", "run", controllerGen, "crd:allowDangerousTypes=true,maxDescLen=300",
-		"paths=github.com/chancery-gateway/chancery/runtime/deploy/roots", "output:crd:dir="+dir)
+		"paths=github.com/chancery-gateway/chancery/runtime/deploy/internal/roots", "output:crd:dir="+dir)
 	cmd.Stderr = os.Stderr
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("controller-gen: %w", err)

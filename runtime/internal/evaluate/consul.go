@@ -7,7 +7,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/object"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/consul"
+	"github.com/chancery-gateway/chancery/snapshot/source/consul"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/proxy/envoyversion"
-	"github.com/chancery-gateway/chancery/runtime/proof"
+	"github.com/chancery-gateway/chancery/runtime/internal/proxy/proof"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/envoy"

@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	policy "github.com/chancery-gateway/chancery/policies/api"
-	"github.com/chancery-gateway/chancery/runtime/settings"
+	"github.com/chancery-gateway/chancery/runtime/internal/settings"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"

@@ -15,8 +15,8 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/render"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
-	"github.com/chancery-gateway/chancery/snapshot/files"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/snapshot/source/files"
 )
 
 // A deployer is a Flux or Argo CD object that renders other manifests. This file finds the input that they hide.

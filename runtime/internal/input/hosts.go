@@ -13,7 +13,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/render"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
-	"github.com/chancery-gateway/chancery/translators/ingress"
+	"github.com/chancery-gateway/chancery/translators/frontend/ingress"
 )
 
 // This file replaces the hosts that are invalid on both sides of a review, such as "wiki." or "$HOST". A pipeline completes them, and

@@ -18,7 +18,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/analysis/references"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/assume"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/classify"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/find"
@@ -26,12 +25,13 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gatewayschema"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/objects"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
+	"github.com/chancery-gateway/chancery/runtime/internal/input/references"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/render"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
-	"github.com/chancery-gateway/chancery/snapshot/files"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/snapshot/source/files"
 )
 
 // Gap is a part of the input that a command could not check.

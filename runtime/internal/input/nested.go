@@ -13,7 +13,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gap"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
-	"github.com/chancery-gateway/chancery/snapshot/files"
+	"github.com/chancery-gateway/chancery/snapshot/source/files"
 )
 
 // nestedIn returns those of the paths that lie strictly below root, relative to it.

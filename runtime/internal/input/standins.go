@@ -12,8 +12,8 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/render"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
-	"github.com/chancery-gateway/chancery/snapshot/files"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/snapshot/source/files"
 )
 
 // recordStandIns records the fields with stand-ins. It returns false for a Secret whose content is unknown, which becomes pending.

@@ -13,8 +13,8 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
-	"github.com/chancery-gateway/chancery/snapshot/files"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/snapshot/source/files"
 )
 
 // addUnreadPaths adds a gap for each deployer with a directory in the checkout that the command did not read, as when it gets

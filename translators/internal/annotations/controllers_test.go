@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chancery-gateway/chancery/snapshot/products"
+	"github.com/chancery-gateway/chancery/translators/products"
 )
 
 func TestReviewReportsEveryAnnotationThatCloses(t *testing.T) {

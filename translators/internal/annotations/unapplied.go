@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/products"
+	"github.com/chancery-gateway/chancery/translators/products"
 )
 
 // IgnoreHelp is the fix for a guard that Chancery does not apply.

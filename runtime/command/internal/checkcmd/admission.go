@@ -5,11 +5,11 @@ import (
 	"io"
 	"os"
 
-	"github.com/chancery-gateway/chancery/runtime/command/internal/admission"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/session"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/load"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/admission"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 )
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/server/page"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
-	"github.com/chancery-gateway/chancery/runtime/page"
 	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 )
 

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chancery-gateway/chancery/runtime/gateway"
-	"github.com/chancery-gateway/chancery/runtime/page"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/gateway"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/page"
 )
 
 func TestStatusStartsWithABoundedListOfIncidents(t *testing.T) {

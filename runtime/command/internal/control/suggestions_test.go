@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chancery-gateway/chancery/runtime/gateway"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/gateway"
 )
 
 func TestStatusPrintsSuggestions(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/checkout"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/find"
 	"github.com/chancery-gateway/chancery/runtime/internal/load"
-	"github.com/chancery-gateway/chancery/runtime/settings"
+	"github.com/chancery-gateway/chancery/runtime/internal/settings"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 

@@ -14,8 +14,8 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/assume"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
-	"github.com/chancery-gateway/chancery/translators/gatewayapi"
-	"github.com/chancery-gateway/chancery/translators/ingress"
+	"github.com/chancery-gateway/chancery/translators/frontend/gatewayapi"
+	"github.com/chancery-gateway/chancery/translators/frontend/ingress"
 )
 
 // This file derives from the input the settings that the user has not set.

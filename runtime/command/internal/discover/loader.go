@@ -20,8 +20,8 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/environment"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/find"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gitops"
-	"github.com/chancery-gateway/chancery/runtime/settings"
-	"github.com/chancery-gateway/chancery/snapshot/files"
+	"github.com/chancery-gateway/chancery/runtime/internal/settings"
+	"github.com/chancery-gateway/chancery/snapshot/source/files"
 )
 
 // Options select the input.

@@ -5,9 +5,9 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/routetest"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
+	"github.com/chancery-gateway/chancery/runtime/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/listset"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/redact"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"

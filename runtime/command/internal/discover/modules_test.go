@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
-	"github.com/chancery-gateway/chancery/runtime/settings"
-	"github.com/chancery-gateway/chancery/snapshot/files"
+	"github.com/chancery-gateway/chancery/runtime/internal/settings"
+	"github.com/chancery-gateway/chancery/snapshot/source/files"
 )
 
 func TestBundledModuleReplacesOnlySourcesInTheImage(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/session"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/find"
 	"github.com/chancery-gateway/chancery/runtime/internal/load"
-	"github.com/chancery-gateway/chancery/runtime/settings"
+	"github.com/chancery-gateway/chancery/runtime/internal/settings"
 )
 
 // loadSettings falls back to the settings file of the repository's root with --discover, as review does.

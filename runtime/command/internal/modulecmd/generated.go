@@ -12,7 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators"
-	"github.com/chancery-gateway/chancery/translators/routepolicy"
+	"github.com/chancery-gateway/chancery/translators/frontend/routepolicy"
 )
 
 // generatedObject is an object that a Wasm module added in phase lower.

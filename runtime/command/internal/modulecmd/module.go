@@ -16,7 +16,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/control"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/session"
-	"github.com/chancery-gateway/chancery/runtime/modules"
+	"github.com/chancery-gateway/chancery/runtime/internal/modules"
 	"github.com/chancery-gateway/chancery/wasm"
 	"github.com/chancery-gateway/chancery/wasm/abi"
 	"github.com/chancery-gateway/chancery/wasm/fault"

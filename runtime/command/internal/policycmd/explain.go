@@ -8,12 +8,12 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
-	"github.com/chancery-gateway/chancery/runtime/command/internal/explanation"
-	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/session"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/trace"
 	"github.com/chancery-gateway/chancery/runtime/internal/load"
+	"github.com/chancery-gateway/chancery/runtime/internal/preview"
+	"github.com/chancery-gateway/chancery/runtime/internal/preview/explanation"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
-	"github.com/chancery-gateway/chancery/runtime/trace"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
+	"github.com/chancery-gateway/chancery/runtime/internal/preview"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 

@@ -9,10 +9,10 @@ import (
 	"strings"
 
 	policy "github.com/chancery-gateway/chancery/policies/api"
-	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
-	"github.com/chancery-gateway/chancery/runtime/compare"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/compare"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
-	"github.com/chancery-gateway/chancery/runtime/modules"
+	"github.com/chancery-gateway/chancery/runtime/internal/modules"
+	"github.com/chancery-gateway/chancery/runtime/internal/preview"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 

@@ -3,9 +3,9 @@ package review
 import (
 	"testing"
 
-	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
-	"github.com/chancery-gateway/chancery/runtime/compare"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/compare"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
+	"github.com/chancery-gateway/chancery/runtime/internal/preview"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/discover"
-	"github.com/chancery-gateway/chancery/runtime/compare"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/compare"
 	"github.com/chancery-gateway/chancery/wasm"
 )
 

@@ -7,17 +7,17 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/policies/engine"
-	"github.com/chancery-gateway/chancery/runtime/command/internal/baseline"
-	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/environment"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gap"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gitops"
+	"github.com/chancery-gateway/chancery/runtime/internal/preview"
+	"github.com/chancery-gateway/chancery/runtime/internal/preview/baseline"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/files"
+	"github.com/chancery-gateway/chancery/snapshot/source/files"
 )
 
 // This file sorts the diagnostics of the working tree into the report's errors, gaps, warnings and counts.

@@ -11,11 +11,11 @@ import (
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/policies/supply"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
-	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/checkout"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/find"
-	"github.com/chancery-gateway/chancery/runtime/supervisor"
+	"github.com/chancery-gateway/chancery/runtime/internal/preview"
+	"github.com/chancery-gateway/chancery/runtime/internal/proxy/supervisor"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/checkout"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/find"
 	"github.com/chancery-gateway/chancery/runtime/internal/load"
-	"github.com/chancery-gateway/chancery/runtime/settings"
+	"github.com/chancery-gateway/chancery/runtime/internal/settings"
 )
 
 // loadSettings loads the tip's settings file. If the change edits that file, its version must load too.

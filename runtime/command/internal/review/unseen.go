@@ -11,11 +11,11 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
-	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/checkout"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/classify"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/find"
+	"github.com/chancery-gateway/chancery/runtime/internal/preview"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 

@@ -12,13 +12,13 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/client-go/rest"
 
-	"github.com/chancery-gateway/chancery/runtime/apiext"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/setup"
-	"github.com/chancery-gateway/chancery/runtime/gateway"
 	"github.com/chancery-gateway/chancery/runtime/internal/proxy/fence"
-	"github.com/chancery-gateway/chancery/runtime/supervisor"
-	"github.com/chancery-gateway/chancery/runtime/webhook"
+	"github.com/chancery-gateway/chancery/runtime/internal/proxy/supervisor"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/apiext"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/gateway"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/webhook"
 )
 
 // apiextFlags are the flags of apiext. The default addresses are the same as Emissary's.

@@ -4,8 +4,8 @@ import (
 	"log/slog"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/runtime/command/internal/brake"
-	"github.com/chancery-gateway/chancery/runtime/gateway"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/brake"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/gateway"
 )
 
 // heldEntry names the entry of the replicas' shared modules section that lists brake.Brake.Unloaded. It is not a valid key of a

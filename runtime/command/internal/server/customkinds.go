@@ -3,10 +3,10 @@ package server
 import (
 	"slices"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/wasmroutes"
-	state "github.com/chancery-gateway/chancery/runtime/status"
+	"github.com/chancery-gateway/chancery/runtime/internal/modules/wasmroutes"
+	state "github.com/chancery-gateway/chancery/runtime/internal/server/status"
 	"github.com/chancery-gateway/chancery/snapshot/api"
-	"github.com/chancery-gateway/chancery/snapshot/kube"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube"
 	"github.com/chancery-gateway/chancery/wasm/abi"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
-	"github.com/chancery-gateway/chancery/runtime/demo"
-	"github.com/chancery-gateway/chancery/runtime/gateway"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/demo"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/gateway"
 )
 
 // demoCommand is what `make run` starts: backends, a certificate, and serve.

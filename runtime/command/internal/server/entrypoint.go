@@ -11,11 +11,11 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/setup"
-	"github.com/chancery-gateway/chancery/runtime/gateway"
 	"github.com/chancery-gateway/chancery/runtime/internal/load"
-	state "github.com/chancery-gateway/chancery/runtime/status"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/gateway"
+	state "github.com/chancery-gateway/chancery/runtime/internal/server/status"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/kube"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube"
 )
 
 func (srv *process) entrypointCommand() *cobra.Command {

@@ -5,12 +5,12 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/setup"
-	"github.com/chancery-gateway/chancery/runtime/gateway"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
-	"github.com/chancery-gateway/chancery/runtime/watt"
-	"github.com/chancery-gateway/chancery/snapshot/files"
-	"github.com/chancery-gateway/chancery/snapshot/istio"
-	"github.com/chancery-gateway/chancery/snapshot/join"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/gateway"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/watt"
+	"github.com/chancery-gateway/chancery/snapshot/source/files"
+	"github.com/chancery-gateway/chancery/snapshot/source/istio"
+	"github.com/chancery-gateway/chancery/snapshot/source/join"
 )
 
 // joinSources combines the gateway's source with the other configured sources: Istio's certificate, snapshots that local

@@ -4,13 +4,13 @@ import (
 	"context"
 	"sync"
 
-	"github.com/chancery-gateway/chancery/runtime/command/internal/brake"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gatewayschema"
-	"github.com/chancery-gateway/chancery/runtime/modules"
+	"github.com/chancery-gateway/chancery/runtime/internal/modules"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/brake"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/kube"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube"
 	"github.com/chancery-gateway/chancery/translators"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
-	"github.com/chancery-gateway/chancery/runtime/modules"
-	"github.com/chancery-gateway/chancery/runtime/settings"
-	"github.com/chancery-gateway/chancery/snapshot/files"
+	"github.com/chancery-gateway/chancery/runtime/internal/modules"
+	"github.com/chancery-gateway/chancery/runtime/internal/settings"
+	"github.com/chancery-gateway/chancery/snapshot/source/files"
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
 )
 

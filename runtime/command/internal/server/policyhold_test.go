@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chancery-gateway/chancery/runtime/gateway"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/gateway"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/files"
+	"github.com/chancery-gateway/chancery/snapshot/source/files"
 )
 
 // manifestSequence delivers one snapshot for each text.

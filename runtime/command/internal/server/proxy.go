@@ -10,9 +10,9 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
-	"github.com/chancery-gateway/chancery/runtime/command/internal/issuer"
-	"github.com/chancery-gateway/chancery/runtime/gateway"
-	"github.com/chancery-gateway/chancery/runtime/supervisor"
+	"github.com/chancery-gateway/chancery/runtime/internal/proxy/supervisor"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/gateway"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/issuer"
 )
 
 func proxyCommand(env *cli.Env) *cobra.Command {

@@ -11,9 +11,9 @@ import (
 	"github.com/chancery-gateway/chancery/policies/supply"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/setup"
-	"github.com/chancery-gateway/chancery/runtime/gateway"
+	"github.com/chancery-gateway/chancery/runtime/internal/cluster/replicas"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
-	"github.com/chancery-gateway/chancery/runtime/internal/replicas"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/gateway"
 	"github.com/chancery-gateway/chancery/wasm"
 )
 

@@ -12,11 +12,11 @@ import (
 	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/policies/library"
-	"github.com/chancery-gateway/chancery/runtime/gateway"
-	"github.com/chancery-gateway/chancery/runtime/internal/replicas"
-	"github.com/chancery-gateway/chancery/runtime/modules"
+	"github.com/chancery-gateway/chancery/runtime/internal/cluster/replicas"
+	"github.com/chancery-gateway/chancery/runtime/internal/modules"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/gateway"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/kube"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube"
 	"github.com/chancery-gateway/chancery/wasm/source"
 )
 

@@ -2,11 +2,11 @@ package server
 
 import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
-	"github.com/chancery-gateway/chancery/runtime/gateway"
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/installation"
-	"github.com/chancery-gateway/chancery/runtime/modules"
-	"github.com/chancery-gateway/chancery/snapshot/consul"
-	"github.com/chancery-gateway/chancery/snapshot/kube"
+	"github.com/chancery-gateway/chancery/runtime/internal/modules"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/gateway"
+	"github.com/chancery-gateway/chancery/snapshot/source/consul"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube"
 )
 
 // sourceStage is one step of a snapshot's way from the files or the cluster to the compiler.

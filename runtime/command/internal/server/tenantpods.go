@@ -5,9 +5,9 @@ import (
 	"sync/atomic"
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/setup"
-	"github.com/chancery-gateway/chancery/runtime/gateway"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/gateway"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/kube"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 )
 

@@ -8,14 +8,14 @@ import (
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/rest"
 
-	"github.com/chancery-gateway/chancery/runtime/command/internal/admission"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/setup"
-	"github.com/chancery-gateway/chancery/runtime/gateway"
 	"github.com/chancery-gateway/chancery/runtime/internal/proxy/fence"
-	"github.com/chancery-gateway/chancery/runtime/webhook"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/admission"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/gateway"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/webhook"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/kube"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube"
 )
 
 // startAdmissionWebhook serves the admission webhook in the gateway's process until end is called.

@@ -12,8 +12,8 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gitops"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/helm"
+	"github.com/chancery-gateway/chancery/runtime/internal/settings"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/redact"
-	"github.com/chancery-gateway/chancery/runtime/settings"
 )
 
 // followFlags are --follow and the flags that depend on it.

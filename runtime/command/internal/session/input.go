@@ -19,7 +19,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/podinput"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/kube"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube"
 )
 
 // clusterTimeout bounds each request of --cluster.

@@ -14,9 +14,9 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/setup"
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/podinput"
+	"github.com/chancery-gateway/chancery/runtime/internal/cluster/replicas"
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/tenantreport"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
-	"github.com/chancery-gateway/chancery/runtime/internal/replicas"
 )
 
 // configureCluster completes the settings with those of the installation, and selects the part of the cluster to read. A user

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/mod/semver"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/replicas"
+	"github.com/chancery-gateway/chancery/runtime/internal/cluster/replicas"
 )
 
 // oldestPodVersion is the oldest release whose pods this one can inspect and replace.

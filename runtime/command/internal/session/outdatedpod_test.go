@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/replicas"
+	"github.com/chancery-gateway/chancery/runtime/internal/cluster/replicas"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 

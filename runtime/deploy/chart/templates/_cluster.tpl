@@ -31,7 +31,7 @@
 {{- end -}}
 {{- end -}}
 
-{{- /* Fails if the live IngressClass "chancery" serves Ingresses without a class. The rule is that of adopter in translators/ingress. */ -}}
+{{- /* Fails if the live IngressClass "chancery" serves Ingresses without a class. The rule is that of adopter in translators/frontend/ingress. */ -}}
 {{- define "chancery.failForAdoptedIngresses" -}}
 {{- $own := lookup "networking.k8s.io/v1" "IngressClass" "" "chancery" -}}
 {{- $adopts := eq (dig "metadata" "annotations" "chancery.dev/adopt-classless" "" $own) "true" -}}

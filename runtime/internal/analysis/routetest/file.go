@@ -18,8 +18,8 @@ import (
 	"github.com/chancery-gateway/chancery/policies/schema"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
-	"github.com/chancery-gateway/chancery/snapshot/files"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/snapshot/source/files"
 )
 
 // Read returns the tests in files and directories. Each path must have a test.

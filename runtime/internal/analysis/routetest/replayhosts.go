@@ -13,7 +13,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/accesslog"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/translators/ingress"
+	"github.com/chancery-gateway/chancery/translators/frontend/ingress"
 )
 
 // This file decides a line of ingress-nginx that has no host.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/hostnames"
-	"github.com/chancery-gateway/chancery/runtime/internal/analysis/references"
+	"github.com/chancery-gateway/chancery/runtime/internal/input/references"
 	"github.com/chancery-gateway/chancery/runtime/internal/proxy/jwks"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"

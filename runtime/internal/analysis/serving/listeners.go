@@ -11,12 +11,12 @@ import (
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/hostnames"
-	"github.com/chancery-gateway/chancery/runtime/proof"
+	"github.com/chancery-gateway/chancery/runtime/internal/proxy/proof"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
-	"github.com/chancery-gateway/chancery/translators/gatewayapi"
-	"github.com/chancery-gateway/chancery/translators/ingress"
+	"github.com/chancery-gateway/chancery/translators/frontend/gatewayapi"
+	"github.com/chancery-gateway/chancery/translators/frontend/ingress"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 

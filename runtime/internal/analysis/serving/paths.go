@@ -10,7 +10,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
-	"github.com/chancery-gateway/chancery/translators/ingress"
+	"github.com/chancery-gateway/chancery/translators/frontend/ingress"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 

@@ -6,8 +6,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators"
-	"github.com/chancery-gateway/chancery/translators/gatewayapi"
-	"github.com/chancery-gateway/chancery/translators/ingress"
+	"github.com/chancery-gateway/chancery/translators/frontend/gatewayapi"
+	"github.com/chancery-gateway/chancery/translators/frontend/ingress"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 

@@ -9,7 +9,7 @@ import (
 	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
-	"github.com/chancery-gateway/chancery/snapshot/join"
+	"github.com/chancery-gateway/chancery/snapshot/source/join"
 )
 
 // ignores reports whether an object can be left out of the snapshot. A RoutePolicy without authority cannot, because it still

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/runtime/settings"
+	"github.com/chancery-gateway/chancery/runtime/internal/settings"
 )
 
 // WithOverrides keeps only the last flag of each setting, so that a test can replace the defaults of its fixture.

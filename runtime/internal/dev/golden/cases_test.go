@@ -19,10 +19,10 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/installation"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/load"
-	"github.com/chancery-gateway/chancery/runtime/modules"
-	"github.com/chancery-gateway/chancery/runtime/settings"
+	"github.com/chancery-gateway/chancery/runtime/internal/modules"
+	"github.com/chancery-gateway/chancery/runtime/internal/settings"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/files"
+	"github.com/chancery-gateway/chancery/snapshot/source/files"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators"
 )

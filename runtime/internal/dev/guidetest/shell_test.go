@@ -3,7 +3,7 @@ package guidetest
 import (
 	"testing"
 
-	_ "github.com/chancery-gateway/chancery/translators/gatewayapi" // registers the code
+	_ "github.com/chancery-gateway/chancery/translators/frontend/gatewayapi" // registers the code
 )
 
 func TestOnlyWarningsOfALaggingWatchAreIgnored(t *testing.T) {

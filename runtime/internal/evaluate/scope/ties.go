@@ -11,13 +11,13 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/hostnames"
-	"github.com/chancery-gateway/chancery/runtime/internal/analysis/references"
+	"github.com/chancery-gateway/chancery/runtime/internal/input/references"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
-	"github.com/chancery-gateway/chancery/translators/ingress"
+	"github.com/chancery-gateway/chancery/translators/frontend/ingress"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 

@@ -8,13 +8,13 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/analysis/references"
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/installation"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/objects"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
+	"github.com/chancery-gateway/chancery/runtime/internal/input/references"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
-	"github.com/chancery-gateway/chancery/translators/ingress"
+	"github.com/chancery-gateway/chancery/translators/frontend/ingress"
 )
 
 // installedClass is the name of the GatewayClass and of the IngressClass that the installation creates.

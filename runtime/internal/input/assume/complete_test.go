@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/input/objects"
-	"github.com/chancery-gateway/chancery/snapshot/files"
+	"github.com/chancery-gateway/chancery/snapshot/source/files"
 )
 
 const ingressOfWeb = "{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: a}, spec: {defaultBackend: {service: {name: web, port: {number: 80}}}}}\n---\n"

@@ -8,7 +8,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/objects"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
-	"github.com/chancery-gateway/chancery/translators/ingress"
+	"github.com/chancery-gateway/chancery/translators/frontend/ingress"
 )
 
 // NeedsDefaultCertificate reports whether an Ingress of the classes relies on its controller's default certificate. The result is

@@ -12,7 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
-	"github.com/chancery-gateway/chancery/translators/ingress"
+	"github.com/chancery-gateway/chancery/translators/frontend/ingress"
 )
 
 // unknownDefaultClass stands for the cluster's default IngressClass if the input lacks it, as it lacks the Traefik of k3s.

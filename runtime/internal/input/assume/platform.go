@@ -10,18 +10,18 @@ import (
 	"strings"
 
 	policy "github.com/chancery-gateway/chancery/policies/api"
-	"github.com/chancery-gateway/chancery/runtime/internal/analysis/references"
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/installation"
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/tenantreport"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/objects"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
+	"github.com/chancery-gateway/chancery/runtime/internal/input/references"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
-	"github.com/chancery-gateway/chancery/snapshot/kube"
-	"github.com/chancery-gateway/chancery/translators/gatewayapi"
-	"github.com/chancery-gateway/chancery/translators/ingress"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube"
+	"github.com/chancery-gateway/chancery/translators/frontend/gatewayapi"
+	"github.com/chancery-gateway/chancery/translators/frontend/ingress"
 )
 
 // Installation describes the installation of a live cluster.

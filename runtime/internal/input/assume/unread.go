@@ -7,9 +7,9 @@ import (
 
 	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/engine"
-	"github.com/chancery-gateway/chancery/runtime/internal/analysis/references"
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/tenantreport"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gap"
+	"github.com/chancery-gateway/chancery/runtime/internal/input/references"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"

@@ -17,7 +17,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
-	"github.com/chancery-gateway/chancery/snapshot/products"
+	"github.com/chancery-gateway/chancery/translators/products"
 )
 
 // Edit is a field that differs between two versions of an object or values file.

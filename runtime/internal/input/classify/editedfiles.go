@@ -17,9 +17,9 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/helm"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/files"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
-	"github.com/chancery-gateway/chancery/snapshot/products"
+	"github.com/chancery-gateway/chancery/snapshot/source/files"
+	"github.com/chancery-gateway/chancery/translators/products"
 )
 
 // This file finds the edits of the files from which no object was read, such as Helm values and templates.

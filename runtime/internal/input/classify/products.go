@@ -7,7 +7,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
-	"github.com/chancery-gateway/chancery/snapshot/products"
+	"github.com/chancery-gateway/chancery/translators/products"
 )
 
 // serviceSettings are the fields of a Service that decide neither which clients reach it, nor which Pods and ports they reach.

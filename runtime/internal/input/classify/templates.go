@@ -7,7 +7,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/input/helm"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
-	"github.com/chancery-gateway/chancery/snapshot/files"
+	"github.com/chancery-gateway/chancery/snapshot/source/files"
 )
 
 // This file classifies the templates of a chart, for the parts that helm cannot render.

@@ -12,7 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gitops"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/helm"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/files"
+	"github.com/chancery-gateway/chancery/snapshot/source/files"
 )
 
 // This file lists the files and objects of a kustomization without rendering it, so that an unchanged overlay costs little.

@@ -7,8 +7,8 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/document"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/files"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/snapshot/source/files"
 )
 
 // FluxGroup is the API group of a Flux Kustomization.

@@ -16,8 +16,8 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
-	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
 )
 
 func TestMain(m *testing.M) { kubetest.Main(m) }

@@ -18,8 +18,8 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/helm"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/files"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/snapshot/source/files"
 )
 
 type applicationSpec struct {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/input/helm"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/redact"
-	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/registrytest"
 )
 

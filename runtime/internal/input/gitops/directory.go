@@ -11,8 +11,8 @@ import (
 	"github.com/fluxcd/pkg/sourceignore"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/input/document"
-	"github.com/chancery-gateway/chancery/snapshot/files"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/snapshot/source/files"
 )
 
 // readManifests parses a file of the repository or of a local copy.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/input/find"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/files"
+	"github.com/chancery-gateway/chancery/snapshot/source/files"
 )
 
 // addEntry reads an entry, which is a file, a kustomization or a directory, as Flux reads a path.

@@ -21,8 +21,8 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/input/document"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/files"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/snapshot/source/files"
 )
 
 // FileAt returns the kustomization file that a path is or directly contains, or "".

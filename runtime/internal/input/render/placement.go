@@ -14,8 +14,8 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/kustomize"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/files"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/snapshot/source/files"
 )
 
 // This file gives the objects of -k the namespaces that Flux and Argo CD give them.

@@ -18,7 +18,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/files"
+	"github.com/chancery-gateway/chancery/snapshot/source/files"
 )
 
 // releaseKinds deploy manifests from a source that Chancery does not render.

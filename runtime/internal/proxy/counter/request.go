@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/types/known/emptypb"
 
-	"github.com/chancery-gateway/chancery/snapshot/protofield"
+	"github.com/chancery-gateway/chancery/translators/ir/protofield"
 )
 
 // A header can have bytes that are not UTF-8, and Envoy sends them in a string field. The generated decoder rejects such a call, which

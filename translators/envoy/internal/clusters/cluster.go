@@ -15,8 +15,8 @@ import (
 
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
-	"github.com/chancery-gateway/chancery/translators/internal/sessions"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/ir/sessions"
 )
 
 var lbPolicies = map[string]clusterv3.Cluster_LbPolicy{

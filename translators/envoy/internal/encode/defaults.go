@@ -5,9 +5,9 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/chancery-gateway/chancery/snapshot/protofield"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/ir/protofield"
 )
 
 // UnderscoresFilter is the filter that a route with DropUnderscores enables, or its virtual host.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
-	"github.com/chancery-gateway/chancery/translators/internal/sessions"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/ir/sessions"
 )
 
 func hasSessionCookie(x *ir.Feature) bool {

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chancery-gateway/chancery/translators/internal/sessions"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/ir/sessions"
 )
 
 func TestSessionVariantsAndTheirBackendCookie(t *testing.T) {

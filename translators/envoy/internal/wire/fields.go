@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/chancery-gateway/chancery/snapshot/protofield"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/ir/protofield"
 )
 
 // EditRoutes edits the routes whose encoding contains the marker. It does not decode other routes.

@@ -1,0 +1,47 @@
+package preview
+
+import (
+	"slices"
+
+	gw "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
+	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/translators/frontend/gatewayapi"
+)
+
+// ChangedSettings compares the effective settings of the two sides, including those of the partial routes.
+func (c *Comparison) ChangedSettings() []plan.Change {
+	changes := plan.CompareAdopted(c.old.compared, c.now.compared, c.old.controllers(), c.now.controllers())
+	changes = plan.Without(changes, c.now.Input.Unrendered)
+	plan.NameTeams(changes, c.now.Admitter.Tenant)
+	return changes
+}
+
+func (r *Result) controllers() plan.Controllers {
+	controllers := plan.Controllers{}
+	for ref := range r.coverage.checked {
+		route := r.coverage.view.Get(ref.GroupKind(), ref.Namespace, ref.Name)
+		if !r.coverage.isAdopted(route) {
+			continue
+		}
+		controllers[ref] = ""
+		if ref.Group != api.KindGateway.Group {
+			continue
+		}
+		for _, name := range gatewayapi.Classes(route, r.coverage.view) {
+			if class := r.coverage.view.Get(api.KindGatewayClass, "", name); class != nil {
+				if spec, ok := class.Spec.(*gw.GatewayClassSpec); ok {
+					controllers[ref] = string(spec.ControllerName)
+				}
+			}
+		}
+	}
+	return controllers
+}
+
+// LostHosts returns the hosts that lose their last route. It omits those of a source that failed to render.
+func (c *Comparison) LostHosts() []plan.LostHost {
+	isUnread := func(h plan.LostHost) bool { return c.now.Input.Unrendered[h.Route.Object] }
+	return slices.DeleteFunc(plan.LostHosts(c.old.compared, c.now.compared), isUnread)
+}

@@ -1,0 +1,220 @@
+package page
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/inventory"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/routetable"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/trace"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/listset"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// unfoldedRoutes is the length of a list that is short enough for the overview to show it unfolded.
+const unfoldedRoutes = 20
+
+// routeList is the part of the routes that is on the page.
+type routeList struct {
+	listing[host]
+	// Selected counts the routes that pass the filters. Public and Unknown divide those that `chancery routes --public` lists.
+	Selected, Public, Unknown int
+}
+
+// host has the routes of a host name that are on the page.
+type host struct {
+	Name          string
+	Routes        []route
+	Failing, Open bool
+	// Public and Unknown count as in routeList. More counts the routes that the overview omits.
+	Public, Unknown, More int
+}
+
+// route is a row of `chancery routes`.
+type route struct {
+	inventory.Route
+	IsPublic bool
+	// Sources has several objects if they split the requests, as Mappings with a weight do.
+	Sources []source
+	// Targets are the backends of an HTTP route, with their shares. Action describes a redirect or response instead.
+	Targets []target
+	Action  string
+	origins []snapshot.Ref
+}
+
+// target is one cluster with its share of the requests.
+type target struct {
+	Share, Cluster, To string
+	counter            string
+}
+
+// listRoutes returns the rows of `chancery routes` for the served configuration. It omits the health probes, as that command does.
+func (v *view) listRoutes() (all []route) {
+	in := inventory.Input{Result: new(*v.Result), Admitter: coverage.AdmitterOf(v.Result), Installed: map[snapshot.Ref]bool{}}
+	in.Admitted = cmp.Or(in.Admitted, in.Snapshot)
+	in.Diagnostics = v.Findings // The compiler's own lack the errors of removed objects.
+	if v.Summary != nil {
+		for ref := range v.Summary.states {
+			in.Installed[ref] = true
+		}
+	}
+	for _, r := range inventory.List(in) {
+		if r.IsProbe() {
+			continue
+		}
+		row := route{Route: r.ForTable(), IsPublic: r.MayBePublic(), origins: []snapshot.Ref{r.Ref()}}
+		if compiled := r.Compiled(); compiled != nil {
+			others := slices.DeleteFunc(slices.Clone(compiled.Origins), func(o ir.Origin) bool { return !o.IsRoute() })
+			row.origins = listset.Union(row.origins, routetable.WrittenOrigins(in.Admitted, others)...)
+		}
+		all = append(all, row)
+	}
+	return all
+}
+
+// selectsRoute reports whether a route passes the page's filters.
+func (v *view) selectsRoute(r route) bool {
+	if v.OnlyPublic && !r.IsPublic {
+		return false
+	}
+	if !v.tenant.selects(r.origins...) || !v.selectsHost(r.Host) {
+		return false
+	}
+	texts := slices.Concat([]string{r.Host, r.Path, r.Access, r.Tenant, r.Owner}, r.Backends, r.Guards)
+	for _, o := range r.origins {
+		texts = append(texts, o.String())
+	}
+	return has(v.Query, texts...)
+}
+
+// selectsHost reports whether one of a row's host names contains the filter, or is a wildcard for it. The filter's port does not
+// count, because users copy it from a URL, and still look for all routes of the name.
+func (v *view) selectsHost(names string) bool {
+	wanted := hostname.WithoutPort(v.Host)
+	for name := range strings.SplitSeq(names, ", ") {
+		if strings.Contains(name, wanted) || hostname.Covers(hostname.WithoutPort(name), wanted) {
+			return true
+		}
+	}
+	return false
+}
+
+// selectedHosts returns the hosts with their routes that pass the filters. The hosts with a failing route come first.
+func (v *view) selectedHosts() (hosts []host) {
+	byName := map[string]*host{}
+	for _, r := range v.listRoutes() {
+		if !v.selectsRoute(r) {
+			continue
+		}
+		h := cmp.Or(byName[r.Host], &host{Name: r.Host})
+		byName[r.Host] = h
+		h.Routes = append(h.Routes, r)
+		h.Failing = h.Failing || slices.ContainsFunc(r.origins, v.Summary.isFailing)
+		switch {
+		case r.WhyUnknown() != "":
+			h.Unknown++
+		case r.IsPublic:
+			h.Public++
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		hosts = append(hosts, *byName[name])
+	}
+	return moveToEnd(hosts, func(h host) bool { return !h.Failing })
+}
+
+// findRoutes returns the selected routes under their hosts. A page counts routes, and the overview counts hosts.
+func (v *view) findRoutes() (list routeList) {
+	hosts := v.selectedHosts()
+	for _, h := range hosts {
+		list.Selected += len(h.Routes)
+		list.Public += h.Public
+		list.Unknown += h.Unknown
+	}
+	if v.isPaged("routes") {
+		list.listing = v.pageOfRoutes(hosts)
+	} else {
+		list.listing = cut(v, "routes", hosts)
+		for i := range list.Rows {
+			h := &list.Rows[i]
+			h.More = max(0, len(h.Routes)-unfoldedRoutes)
+			h.Routes = head(h.Routes, unfoldedRoutes)
+			h.Open = list.Selected <= unfoldedRoutes
+		}
+	}
+	for _, h := range list.Rows {
+		for i := range h.Routes {
+			v.describe(&h.Routes[i])
+		}
+	}
+	return list
+}
+
+// pageOfRoutes returns the hosts that have routes on the page, with only those routes.
+func (v *view) pageOfRoutes(hosts []host) listing[host] {
+	var all []route
+	byName := map[string]host{}
+	for _, h := range hosts {
+		all = append(all, h.Routes...)
+		byName[h.Name] = h
+	}
+	page := cut(v, "routes", all)
+	list := listing[host]{pager: page.pager}
+	for i, r := range page.Rows {
+		if i == 0 || r.Host != page.Rows[i-1].Host {
+			h := byName[r.Host]
+			h.Routes = nil
+			h.Open = true
+			list.Rows = append(list.Rows, h)
+		}
+		last := &list.Rows[len(list.Rows)-1]
+		last.Routes = append(last.Routes, r)
+	}
+	return list
+}
+
+// describe adds the texts that only the routes on the page need.
+func (v *view) describe(r *route) {
+	r.Sources = sources(r.origins)
+	switch compiled := r.Compiled(); {
+	case compiled == nil:
+		r.Action = strings.Join(r.Backends, ", ")
+	case compiled.Forward == nil:
+		r.Action = trace.Action(compiled)
+	default:
+		r.Targets = targets(compiled.Forward.Clusters, v.clusters)
+		r.Action = strings.Join(r.Backends[len(r.Targets):], ", ") // the mirrors
+	}
+}
+
+// RoutesLink returns the URL of the view of routes, with one filter changed.
+func (v *view) RoutesLink(key, value string) string {
+	q := v.filters("routes")
+	q.Set(key, value)
+	return link(q)
+}
+
+func targets(weighted []ir.WeightedCluster, clusters map[string]*ir.Cluster) (all []target) {
+	sum := 0.0
+	for _, c := range weighted {
+		sum += float64(c.Weight)
+	}
+	for _, c := range weighted {
+		cluster := clusters[c.Cluster]
+		t := target{Cluster: c.Cluster, To: routetable.BackendName(cluster)}
+		if cluster != nil {
+			t.counter = cluster.ObservedName()
+		}
+		if len(weighted) > 1 && sum > 0 {
+			t.Share = fmt.Sprintf("%.4g%%", 100*float64(c.Weight)/sum)
+		}
+		all = append(all, t)
+	}
+	return all
+}
