@@ -14,7 +14,6 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/destination"
-	"github.com/chancery-gateway/chancery/translators/frontend/emissary"
 	"github.com/chancery-gateway/chancery/translators/internal/clustername"
 	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/internal/tlssecret"
@@ -127,7 +126,7 @@ func ClusterFor(s *ir.Service, namespace string) (*ir.Cluster, error) {
 	}
 	c := &ir.Cluster{
 		Discovery: ir.DiscoveryStatic, Host: strings.ToLower(u.Hostname()), Port: 80, Namespace: namespace, HTTP2: s.GRPC,
-		ConnectTimeoutMillis: emissary.DefaultConnectTimeout, LoadBalancer: "round_robin",
+		ConnectTimeoutMillis: ir.DefaultConnectTimeout, LoadBalancer: "round_robin",
 	}
 	sni := ""
 	if ip, err := netip.ParseAddr(c.Host); err == nil {

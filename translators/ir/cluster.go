@@ -2,6 +2,9 @@ package ir
 
 import "cmp"
 
+// DefaultConnectTimeout is that of every front end, in milliseconds. The value comes from Emissary.
+const DefaultConnectTimeout = 3000
+
 // Discovery selects how Envoy finds the endpoints of a cluster.
 type Discovery string
 

@@ -21,7 +21,7 @@ import (
 func (l *translation) newCluster(tls *ir.UpstreamTLS, http2 bool) *ir.Cluster {
 	s := l.set
 	c := &ir.Cluster{
-		TLS: tls, HTTP2: http2, ConnectTimeoutMillis: defaultConnectTimeout, LoadBalancer: "round_robin",
+		TLS: tls, HTTP2: http2, ConnectTimeoutMillis: ir.DefaultConnectTimeout, LoadBalancer: "round_robin",
 		IdleTimeoutMillis: s.clusterIdle, MaxConnectionMillis: s.clusterLifetime,
 		CircuitBreakers: s.breakers, Keepalive: s.keepalive, OutlierDetection: s.outliers, Origins: l.clusterOrigins(),
 	}

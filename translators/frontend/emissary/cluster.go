@@ -60,9 +60,6 @@ func (u *upstream) at() string {
 	return "spec." + u.field
 }
 
-// defaultConnectTimeout is Emissary's default, in milliseconds.
-const defaultConnectTimeout = 3000
-
 // cluster builds a cluster and adds it to the fragments, with the secrets and endpoint requests that it needs. It also
 // returns the load balancer's hash policies and the parsed service. The cluster is nil if the object is invalid, or
 // the BackendTLSPolicy of its Service is unusable.

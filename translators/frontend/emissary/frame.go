@@ -60,6 +60,3 @@ func (f *FrontEnd) Certificate(o *snapshot.Object, path, namespace, name string,
 	s := l.out.Secrets[0]
 	return &Certificate{Secret: s, Names: f.pairs.Check(s.Certificate, s.Key).Names, Diagnostics: l.out.Diagnostics}, nil
 }
-
-// DefaultConnectTimeout is in milliseconds.
-const DefaultConnectTimeout = defaultConnectTimeout

@@ -145,7 +145,7 @@ func (l *translation) probe(p probe) {
 	svc = svc.withPort(tls)
 	c := &ir.Cluster{
 		Host: svc.host, Port: svc.port, Discovery: ir.DiscoveryStrictDNS, DNSFamily: l.dnsFamily(upstream{}), LoadBalancer: "round_robin",
-		ConnectTimeoutMillis: defaultConnectTimeout, Origins: l.origins(), StatName: stats,
+		ConnectTimeoutMillis: ir.DefaultConnectTimeout, Origins: l.origins(), StatName: stats,
 	}
 	if svc.ip {
 		c.Discovery, c.DNSFamily = ir.DiscoveryStatic, ""

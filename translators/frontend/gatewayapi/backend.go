@@ -230,7 +230,7 @@ func (t *translation) closedCluster() string {
 	c := &ir.Cluster{
 		Discovery:            ir.DiscoveryEDS,
 		EndpointSet:          set,
-		ConnectTimeoutMillis: emissary.DefaultConnectTimeout,
+		ConnectTimeoutMillis: ir.DefaultConnectTimeout,
 		LoadBalancer:         "round_robin",
 		Origins:              t.origins,
 	}
