@@ -825,7 +825,7 @@ spec:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     tls:
-                      description: Uses TLS for a backend without TLS settings of its own. The system CAs verify it, unless insecureSkipVerify is set. Write {} for the defaults, because a key without a value counts as absent.
+                      description: Uses TLS for a backend without TLS settings of its own. The system CAs verify it, unless insecureSkipVerify is set. Write {} for the defaults, because a key without a value is an error.
                       nullable: true
                       properties:
                         insecureSkipVerify:
@@ -865,7 +865,7 @@ spec:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 bodyLimit:
-                  description: Rejects larger request bodies with 413. By default, there is no limit.
+                  description: Rejects larger request bodies with 413. All messages of a gRPC stream count as one body, and WebSocket traffic does not count. By default, there is no limit.
                   properties:
                     buffer:
                       description: Holds a request in Envoy's memory until its body has ended, so that a chunked body gets a Content-Length. It needs a maxBytes of at most 10 MiB, and does not apply to gRPC routes or other HTTP/2 backends. The default is false.
@@ -906,7 +906,7 @@ spec:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 cors:
-                  description: Answers preflight requests before authentication, and adds CORS headers to responses. As with a route's own CORS setting, Envoy echoes an allowed origin, and adds Origin to the backend's Vary. A preflight gets 200 without Vary.
+                  description: Answers preflight requests before authentication, and adds CORS headers to responses. As with a route's own CORS setting, Envoy echoes an allowed origin, and adds Origin to the backend's Vary. A preflight gets 200 without Vary. It lacks the values of a request's headers, so if a rule matches on headers, give the wider rule cors too.
                   properties:
                     allowCredentials:
                       description: Allows requests with cookies and other credentials. The default is false.
@@ -1668,7 +1668,7 @@ spec:
                       description: Number of retries after the first try, from 0 to 1000. The default is 1.
                       type: integer
                     backoff:
-                      description: Base interval between tries, as a duration such as 100ms. The default is 25ms.
+                      description: Base interval between tries, as a duration such as 100ms. The pauses are random, and their maximum grows exponentially. The default is 25ms.
                       type: string
                     codes:
                       description: HTTP status codes to retry in addition to the conditions, from 400 to 599. The default is none.
@@ -1706,7 +1706,7 @@ spec:
                       description: Name of the cookie that Envoy sets. If a namespace's routes on a host have different backends, the route that is matched last keeps this name, and the others get a suffix. The weighted backends of one rule count as one.
                       type: string
                     drain:
-                      description: Keeps the sessions of a terminating pod on that pod while it serves. New sessions go to ready pods.
+                      description: Keeps the sessions of a terminating pod on that pod while it serves. New sessions go to ready pods. Set it on all routes that share the cookie.
                       type: boolean
                     header:
                       description: Name of the response header that Envoy sets, and that the client must send back. It replaces the backend's header of that name, except for mcp-session-id.
