@@ -26,7 +26,7 @@ func TestDiagnosticsNameEmissaryOnlyIfTheInputDoes(t *testing.T) {
 	for _, entry := range entries {
 		c := goldenCase(entry.Name())
 		printsRegoInput := strings.HasPrefix(entry.Name(), "rego-input-") // Its names are an interface.
-		if printsRegoInput || emissaryInput.MatchString(c.read(t, "input.yaml") + c.read(t, "previous.yaml")) {
+		if printsRegoInput || emissaryInput.MatchString(c.read(t, "input.yaml")+c.read(t, "previous.yaml")) {
 			continue
 		}
 		for _, line := range diagnosticLine.FindAllString(c.read(t, "want.txt"), -1) {
