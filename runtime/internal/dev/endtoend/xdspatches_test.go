@@ -95,7 +95,7 @@ func (s *patchedSite) expect(line string, exit int, text string) string {
 
 func (s *patchedSite) clusterOf(b *backend) string {
 	out := expectCommand(s.t, 0, "", "compile", filepath.Join(s.dir, "in"))
-	found := regexp.MustCompile(fmt.Sprintf(`"name":"([^"]+)","altStatName":"127_0_0_1_%d"`, b.port)).FindStringSubmatch(out)
+	found := regexp.MustCompile(fmt.Sprintf(`"name": "([^"]+)",\s+"altStatName": "127_0_0_1_%d"`, b.port)).FindStringSubmatch(out)
 	if found == nil {
 		s.t.Fatalf("the backend %s has no cluster:\n%s", b.name, out)
 	}

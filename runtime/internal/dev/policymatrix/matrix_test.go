@@ -125,7 +125,7 @@ func matrixRows() map[string]matrixRow {
 		"header_safety": {
 			inputs: inputs{violating: traits{header: "X-Forwarded-For"}, correct: traits{header: "x-team"}},
 			fields: byForm[string]{mappings: "spec.add_request_headers.X-Forwarded-For", "Ingress": path, "Knative": split + ".appendHeaders",
-				gatewayHTTP: rule + ".filters", "module-fragment": "spec"},
+				gatewayHTTP: rule + ".filters[0].requestHeaderModifier", "module-fragment": "spec"},
 			exempt: byForm[string]{streams: notHTTP},
 		},
 		"host_owner": {
@@ -194,7 +194,8 @@ func matrixRows() map[string]matrixRow {
 		"route_consent": {
 			inputs:  inputs{violating: neighbor("wiki"), correct: neighbor("shop"), options: "onDeny: remove"},
 			special: byForm[inputs]{"ir-change": {violating: traits{host: "bank.test", with: bankRoot}, correct: traits{with: bankRoot}, options: "onDeny: remove"}},
-			fields: byForm[string]{mappings: "spec.prefix", "Ingress Knative": path + ".path", gatewayHTTP: rule + ".matches",
+			fields: byForm[string]{mappings: "spec.prefix", "Ingress Knative": path + ".path",
+				"HTTPRoute": rule + ".matches[0].path", "GRPCRoute": rule + ".matches[0].headers",
 				"TCPMapping": "spec.host", "TLSRoute": "spec.hostnames", "TCPRoute UDPRoute": "spec.parentRefs", "module-fragment": "spec"},
 		},
 		"safe_regex": {
