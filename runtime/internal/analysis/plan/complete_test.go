@@ -23,7 +23,7 @@ var exemptFields = map[string]string{
 	"It is a generated name, which follows from other fields.": "Route.Name Cluster.Name Listener.Name FilterChain.Name " +
 		"HTTPChain.RouteConfig TCPChain.StatPrefix",
 	"The compiler derives it from described fields.": "Cluster.DNSName Cluster.ForwardAuth Cluster.SecretHeaders Listener.TLSInspector " +
-		"DirectResponse.Replaces DirectResponse.Intended ValueMatch.Within ValueMatch.Plain HTTPChain.KeepsClaimedProto FilterChain.PublicPort",
+		"Route.Withheld DirectResponse.Replaces DirectResponse.Intended ValueMatch.Within ValueMatch.Plain HTTPChain.KeepsClaimedProto FilterChain.PublicPort",
 	"A generated redirect has its effect.":                        "Route.ClearText",
 	"Only the input of the back end has it.":                      "Match.Domain HTTPChain.Label SessionPersistence.Group",
 	"It is the state of a cluster or a server, like an endpoint.": "Cluster.ClusterIP Listener.BindPort OIDCDiscovery.URLs",
@@ -67,6 +67,9 @@ var filterConfigs = map[string][]any{
 }
 
 const marker = "zzmarker"
+
+// maxDepth keeps a recursive type from using all memory.
+const maxDepth = 30
 
 // sampleNodes has one node of each kind. The route forwards to the cluster.
 type sampleNodes struct {
@@ -120,6 +123,9 @@ func isExempt(name string) bool {
 func leavesOf(t reflect.Type, at leaf) (leaves []leaf) {
 	if len(at.path) > 0 && isExempt(at.path[len(at.path)-1]) {
 		return nil
+	}
+	if len(at.path) > maxDepth {
+		panic(fmt.Sprint("a field leads back to its own type; add it to exemptFields: ", at.path))
 	}
 	switch {
 	case t == reflect.TypeFor[json.RawMessage]():

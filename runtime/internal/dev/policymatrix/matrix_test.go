@@ -194,13 +194,13 @@ func matrixRows() map[string]matrixRow {
 		"route_consent": {
 			inputs:  inputs{violating: neighbor("wiki"), correct: neighbor("shop"), options: "onDeny: remove"},
 			special: byForm[inputs]{"ir-change": {violating: traits{host: "bank.test", with: bankRoot}, correct: traits{with: bankRoot}, options: "onDeny: remove"}},
-			fields: byForm[string]{mappings: "spec.prefix", "Ingress Knative": path + ".path",
-				"HTTPRoute": rule + ".matches[0].path", "GRPCRoute": rule + ".matches[0].headers",
+			fields: byForm[string]{mappings: "spec.prefix", "Ingress Knative": path + ".path", gatewayHTTP: rule + ".matches",
 				"TCPMapping": "spec.host", "TLSRoute": "spec.hostnames", "TCPRoute UDPRoute": "spec.parentRefs", "module-fragment": "spec"},
 		},
 		"safe_regex": {
 			inputs: inputs{violating: traits{regex: "/a{120}"}, correct: traits{regex: "/a{2}"}},
-			fields: byForm[string]{mappings: "spec.prefix", gatewayHTTP: rule + ".matches", "module-fragment": "spec"},
+			fields: byForm[string]{mappings: "spec.prefix", "HTTPRoute": rule + ".matches[0].path",
+				"GRPCRoute": rule + ".matches[0].headers", "module-fragment": "spec"},
 			exempt: byForm[string]{streams: notHTTP, "Ingress Knative": noField},
 		},
 		"tenant_limits": {
