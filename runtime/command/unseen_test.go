@@ -92,6 +92,26 @@ func TestCheckFailsIfAMovedRouteLosesAPolicy(t *testing.T) {
 	}
 }
 
+func TestCheckPassesALostPolicyThatProtectsNothing(t *testing.T) {
+	quiet(t)
+	for _, c := range []struct {
+		apiVersion, kind, fields string
+		exit                     int
+	}{
+		{envoyGatewayV1, "BackendTrafficPolicy", "retry: {numRetries: 1}", 0},
+		{envoyGatewayV1, "BackendTrafficPolicy", "retry: {numRetries: 1}, rateLimit: {type: Local}", 2},
+		{"networking.gke.io/v1", "HealthCheckPolicy", "default: {config: {type: HTTP}}", 0},
+		{"networking.gke.io/v1", "GCPBackendPolicy", "default: {timeoutSec: 40}", 0},
+		{"networking.gke.io/v1", "GCPBackendPolicy", "default: {iap: {enabled: true}}", 2},
+		{"example.com/v1", "LoginPolicy", "timeout: 1h", 2},
+	} {
+		t.Run(c.kind+" "+c.fields, func(t *testing.T) {
+			policy := yamlObject(c.apiVersion, c.kind, "name: p", "spec: {targetRefs: [{kind: HTTPRoute, name: admin}], "+c.fields+"}")
+			expectCommand(t, adminSite("chancery")+policy, "check -", c.exit, "CH-ATTACH-022")
+		})
+	}
+}
+
 func TestCheckRejectsATeamsExceptionWithoutANamespace(t *testing.T) {
 	exception := yamlObject(chanceryV1, "PolicyException", "name: mine",
 		`spec: {policy: closed, target: {kind: HTTPRoute, namespace: default, name: admin}, owner: anna, reason: test, expires: "2099-01-01T00:00:00Z"}`)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/input/assume"
+	"github.com/chancery-gateway/chancery/runtime/internal/input/classify"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gap"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/references"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
@@ -139,7 +140,7 @@ func (r *Result) RequireEffect(byUser Adoption) {
 		switch {
 		case isUnknownRouteField(d) && r.Checked(d.Object):
 			f.replace(i, withStep(d, "if the field is right, pass "+accept))
-		case problem.IsLostInMove(d.Code) && r.movesToChancery(cmp.Or(d.Related, d.Object), byUser):
+		case r.losesProtection(d) && r.movesToChancery(cmp.Or(d.Related, d.Object), byUser):
 			f.replace(i, withStep(d, "if that is intended, pass "+accept))
 			r.Gaps[len(r.Gaps)-1].FailsCheck = true
 		}
@@ -153,6 +154,16 @@ func (r *Result) RequireEffect(byUser Adoption) {
 	}
 	r.Diagnostics = snapshot.SortDiagnostics(r.Diagnostics)
 	r.summarizeGaps()
+}
+
+// losesProtection reports whether a diagnostic is about another gateway's protection that Chancery does not apply. A known product's
+// policy with only harmless settings, such as retries or a health check, protects nothing.
+func (r *Result) losesProtection(d snapshot.Diagnostic) bool {
+	isAboutPolicy := problem.IsLeftOpen(d.Code) && d.Path == ""
+	if o := r.get(d.Object); isAboutPolicy && o != nil && classify.IsProductKind(o.GroupKind()) {
+		return !isOnlyHarmless(o)
+	}
+	return problem.IsLostInMove(d.Code)
 }
 
 // movesToChancery reports whether a route or Gateway has Chancery's class, or one that the user has adopted.

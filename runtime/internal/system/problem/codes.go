@@ -153,6 +153,9 @@ func IsMissingWithoutFallback(c *snapshot.Code) bool {
 	return slices.Contains([]string{"CH-INGRESS-001", "CH-ATTACH-003"}, c.ID)
 }
 
+// IsLeftOpen selects a policy or annotation of another controller whose routes Chancery serves without a guard.
+func IsLeftOpen(c *snapshot.Code) bool { return c.ID == "CH-ATTACH-022" }
+
 // IsLostInMove selects a protection of another gateway that Chancery does not apply. Related, if set, is an object that loses it.
 func IsLostInMove(c *snapshot.Code) bool {
 	return slices.Contains([]string{"CH-ATTACH-021", "CH-ATTACH-022", "CH-ATTACH-102", "CH-ATTACH-104", "CH-ATTACH-106"}, c.ID)
