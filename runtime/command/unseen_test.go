@@ -29,6 +29,7 @@ func TestCheckOfGuardsWithoutATarget(t *testing.T) {
 	foreign := func(target string) string {
 		return policy(envoyGatewayV1, "SecurityPolicy", "p", target, "basicAuth: {users: {name: users}}")
 	}
+	const bothKinds = "kind: HTTPRoute, name: admin}, {group: gateway.networking.k8s.io, kind: GRPCRoute, name: admin"
 	const wrongRule = "kind: HTTPRoute, name: admin, sectionName: other"
 	guarded := policy(chanceryV1, "RoutePolicy", "office", "kind: HTTPRoute, name: admin", "ipAllow: [10.0.0.0/8]")
 	for name, c := range map[string]struct {
@@ -45,6 +46,7 @@ func TestCheckOfGuardsWithoutATarget(t *testing.T) {
 		"guarded route":               {guarded + own(wrongRule), 0, "INCOMPLETE: not checked: RoutePolicy/default/p"},
 		"close name, guarded":         {guarded + foreign("kind: HTTPRoute, name: admn"), 0, "INCOMPLETE"},
 		"variable":                    {own("kind: HTTPRoute, name: admin, sectionName: '${RULE}'"), 0, "INCOMPLETE"},
+		"both kinds":                  {policy(chanceryV1, "RoutePolicy", "p", bothKinds, "ipDeny: [10.0.0.0/8]"), 0, "INCOMPLETE"},
 		"no guard":                    {policy(chanceryV1, "RoutePolicy", "p", wrongRule, "retry: {attempts: 2}"), 0, "CH-ATTACH-003"},
 	} {
 		t.Run(name, func(t *testing.T) { expectCommand(t, adminSite("chancery")+c.objects, "check -", c.exit, c.want) })

@@ -80,7 +80,9 @@ func (r *Result) reportMissedRoutes() {
 		default:
 			meant.Name = closeTo(m.Target)
 		}
-		if !open[meant] {
+		// A guard can name a route under two kinds, as during a move. With only ipDeny or a rate limit, that route still counts as open.
+		isCovered := target == nil && refersTo(m.guard, meant)
+		if !open[meant] || isCovered {
 			continue
 		}
 		help := "did you mean " + meant.String() + "?"
@@ -91,6 +93,10 @@ func (r *Result) reportMissedRoutes() {
 		manifest.Resolve(m.guard.Source, &d)
 		r.Diagnostics = append(r.Diagnostics, d)
 	}
+}
+
+func refersTo(o *snapshot.Object, target snapshot.Ref) bool {
+	return slices.ContainsFunc(references.Of(o), func(r references.Reference) bool { return r.To == target })
 }
 
 // openNamesake returns an open route that differs from a missing one only in its kind, or the zero Ref.
