@@ -38,7 +38,7 @@ func TestCheckOfGuardsWithoutATarget(t *testing.T) {
 		want    string
 	}{
 		"wrong rule":                  {own(wrongRule), 1, "named other, so HTTPRoute/default/admin stays unguarded"},
-		"wrong listener":              {own("kind: Gateway, name: edge, sectionName: https"), 1, "CH-FILE-306"},
+		"wrong listener":              {own("kind: Gateway, name: edge, sectionName: https"), 1, "help: correct or remove sectionName\n"},
 		"wrong kind":                  {own("kind: GRPCRoute, name: admin"), 1, "did you mean HTTPRoute/default/admin?"},
 		"close name in another guard": {foreign("kind: HTTPRoute, name: admn"), 1, "did you mean HTTPRoute/default/admin?"},
 		"wrong rule in another guard": {foreign(wrongRule), 1, "CH-FILE-306"},

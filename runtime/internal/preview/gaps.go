@@ -246,7 +246,9 @@ func stepFor(d snapshot.Diagnostic) string {
 }
 
 func withStep(d snapshot.Diagnostic, step string) snapshot.Diagnostic {
-	d.Help = strings.TrimPrefix(strings.TrimSuffix(d.Help, ".")+"; "+step, "; ")
+	if d.Help != step {
+		d.Help = strings.TrimPrefix(strings.TrimSuffix(d.Help, ".")+"; "+step, "; ")
+	}
 	return d
 }
 
