@@ -101,6 +101,7 @@ func TestDiffReportsAClientHeaderThatIsNoLongerDropped(t *testing.T) {
 		"removal becomes set":      {"", with(removal), with("set: [{name: x-role, value: a}]"), false, ""},
 		"added value":              {"", with("add: [{name: x-role, value: a}]"), site, false, ""},
 		"the listener removes it":  {"", with("remove: [x-real-ip]"), site, false, ""},
+		"Envoy overwrites it":      {"", with("set: [{name: X-Forwarded-Proto, value: https}]"), site, false, ""},
 		"removed with its backend": {"", split(filter(removal)), site, false, ""},
 	})
 }

@@ -91,6 +91,9 @@ func (s side) dropsClientValue(r *ir.Route, backend ir.WeightedCluster, name str
 			return true
 		}
 	}
+	if isName(protoField) && (s.chain.HTTP.OverwritesForwardedProto() || isTLSTerminated(s.chain)) {
+		return true
+	}
 	return slices.Contains(s.chain.HTTP.HeadersRemovedEarly(), name) || slices.Contains(s.chain.HTTP.HeadersOnlyFromProxies(), name)
 }
 
