@@ -76,6 +76,11 @@ func TestCheckOfUnknownRouteFields(t *testing.T) {
 	}
 }
 
+func TestCheckPassesARouteWithTheFieldOfSOPS(t *testing.T) {
+	enterRepository(t, "in.yaml", adminSite("chancery")+"sops: {version: 3.9.0, encrypted_regex: ^data$}\n")
+	expectCommand(t, "", "check", 0, `unknown field "sops"`)
+}
+
 func TestCheckFailsIfAMovedRouteLosesAPolicy(t *testing.T) {
 	login := yamlObject("example.com/v1", "LoginPolicy", "name: staff", "spec: {targetRefs: [{kind: HTTPRoute, name: admin}]}")
 	enterRepository(t, "own/in.yaml", adminSite("chancery")+login, "other/in.yaml", adminSite("vendor")+login, "base/in.yaml", adminSite("chancery"))

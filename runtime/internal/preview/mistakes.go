@@ -115,7 +115,9 @@ func isUnknownRouteField(d snapshot.Diagnostic) bool {
 	isRoute := d.Object.Group == api.KindGateway.Group && d.Object.IsRoute()
 	hasKind := isRoute || d.Object.GroupKind() == ingress.Kind
 	isInFile := d.Position.File != "" && !strings.HasPrefix(d.Path, "metadata")
-	return isUnknown && hasKind && isInFile && d.Severity == snapshot.Warning
+	// SOPS adds its field to every document of a file, also to an Ingress next to a Secret. The decryption removes it.
+	isFromSOPS := d.Path == "sops"
+	return isUnknown && hasKind && isInFile && !isFromSOPS && d.Severity == snapshot.Warning
 }
 
 // reportMisspelledFields turns the warning for such a field into an error, if its name is close to that of a known one.
