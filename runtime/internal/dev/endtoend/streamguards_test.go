@@ -52,6 +52,10 @@ func TestAddressListsOnStreams(t *testing.T) {
 		"Gateway's ipDeny":       {policies: policyOn("p", "Gateway/edge", "ipDeny: [192.0.2.7]"), leftOpen: 4},
 		"Gateway's invalid list": {policies: policyOn("p", "Gateway/edge", "ipAllow: [office]"), want: strings.ReplaceAll(allListeners, "1", "closed"), leftOpen: 1},
 		"Gateway and listener":   {policies: policyOn("p", "Gateway/edge Gateway/edge/tcp", officeOnly), want: allListeners, leftOpen: 1},
+		"Gateway's list and a missing Secret": {want: allListeners, leftOpen: 1,
+			policies: policyOn("p", "Gateway/edge", officeOnly, "basicAuth: {secretRef: {name: absent}}")},
+		"Gateway's list and an unknown field": {want: strings.ReplaceAll(allListeners, "1", "closed"), leftOpen: 1,
+			policies: policyOn("p", "Gateway/edge", officeOnly, "ipDney: [192.0.2.7]")},
 		"closed by a foreign guard": {want: "tcp/*.test=1 tcp/db.test=1 tcp=closed", leftOpen: 1, policies: join(
 			policyOn("p", "Gateway/edge", officeOnly), securityPolicy("app/f", "targetRefs: [{kind: TCPRoute, name: db}]", "authorization: {defaultAction: Deny}"))},
 		"replaced foreign guard": {want: "tcp=1", policies: join(

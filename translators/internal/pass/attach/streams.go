@@ -48,7 +48,12 @@ func (p *pass) gatewayAllowLists(port *ir.Listener, c *ir.FilterChain) (layers [
 		if !coversStreams(l) {
 			continue
 		}
-		lists := slices.DeleteFunc(slices.Clone(l.Guards), func(g ir.PolicyGuard) bool { return g.Name != "ipAllow" })
+		guards := slices.Clone(l.Guards)
+		// A policy that closes its HTTP routes, as for a missing Secret, still has its list. A withheld policy's list is not trusted.
+		if !l.Origin.Withheld {
+			guards = append(guards, l.Unapplied...)
+		}
+		lists := slices.DeleteFunc(guards, func(g ir.PolicyGuard) bool { return g.Name != "ipAllow" })
 		l.RoutePolicy = &ir.RoutePolicy{Origin: l.Origin, Guards: lists, Skip: l.Skip}
 		l.Closed = len(lists) == 0 || l.HasUnusableGuard() // An error in another guard does not affect these connections.
 		layers = append(layers, l)
