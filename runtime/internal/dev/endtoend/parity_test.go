@@ -203,7 +203,7 @@ func TestEntryPointsAgree(t *testing.T) {
 					}
 					p.flags = []string{"--envoy", envoy, "--policies", policies, "--modules", modules, "--state-dir", t.TempDir(), "--ads-address", "127.0.0.1:0",
 						"--health-address", "127.0.0.1", "--health-port", fmt.Sprint(ports[0]), "--admin-port", fmt.Sprint(ports[1]), "--ready-port", fmt.Sprint(ports[2]),
-						"--default-listeners"} // check assumes this setting of the chart.
+						"--default-listeners", "--gateway-service-template="} // check would assume the chart's values of these.
 					out, errs := p.run("check", p.dir, "--format", "json")
 					p.want, p.assuming = withoutPreviewNotes(t, out)
 					lacksModuleError := name == "corpus" && len(p.errorCodes("Page/app/home")) != 1
