@@ -21,6 +21,7 @@ import (
 	jwt "github.com/golang-jwt/jwt/v5"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/routetest"
+	"github.com/chancery-gateway/chancery/runtime/internal/dev/gatewaytest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
@@ -265,7 +266,8 @@ func runIn(t testing.TB, dir string, stdin io.Reader, args ...string) (result *o
 		t.Fatal(err)
 	}
 	var out, errs bytes.Buffer
-	process := exec.CommandContext(t.Context(), self, append([]string{args[0], "--envoy", "none", "--state-dir", t.TempDir()}, args[1:]...)...)
+	args = append([]string{args[0], "--envoy", "none", "--state-dir", t.TempDir()}, args[1:]...)
+	process := exec.CommandContext(t.Context(), self, gatewaytest.WithOverrides(args)...)
 	process.Dir, process.Env = dir, append(os.Environ(), "CHANCERY_TEST_PROGRAM=1")
 	process.Stdin, process.Stdout, process.Stderr = stdin, &out, &errs
 	if err := process.Run(); process.ProcessState == nil {
