@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -26,6 +27,9 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
 
+// upgradingGuide must run last. Its "helm upgrade" replaces the test's webhook configuration with one that needs a Service.
+const upgradingGuide = "rate-limits"
+
 // TestClusterGuides follows the guides that need a cluster, one after another in one installation. The API server, etcd, kubectl,
 // Helm, Chancery and Envoy are real. No pods or other controllers run, so the test replaces:
 //
@@ -39,7 +43,12 @@ func TestClusterGuides(t *testing.T) {
 	c := startGuideCluster(t, guides)
 	c.shell.Follow(guidetest.Find(t, guides, guidetest.Install))
 	for _, guide := range guides {
-		if guide.NeedsCluster() && guide.Name != productionGuide && guide.Name != teamGuide {
+		if guide.NeedsCluster() && !slices.Contains([]string{productionGuide, teamGuide, upgradingGuide}, guide.Name) {
+			c.shell.Follow(guide)
+		}
+	}
+	for _, guide := range guides {
+		if guide.NeedsCluster() && guide.Name == upgradingGuide {
 			c.shell.Follow(guide)
 		}
 	}
