@@ -145,7 +145,8 @@ func wholeHostGuards(set *routeSet, name string) (byNamespace map[string]*ir.Rou
 			if !f.GuardsHost || byNamespace[f.Origin.Namespace] != nil {
 				continue
 			}
-			if f.Hosts.Value == name || !isNamed && hostname.Covers(f.Hosts.Value, name) {
+			coversAsWildcard := !isNamed && hostname.Covers(f.Hosts.Value, name)
+			if f.Hosts.Value == name || coversAsWildcard {
 				byNamespace[f.Origin.Namespace] = f
 			}
 		}
