@@ -266,6 +266,7 @@ func (c *comparison) describe() (change Change, hasEffect bool) {
 		return change, false
 	}
 	teams := map[string]bool{}
+	change.Objects.First = slices.Grow(change.Objects.First, len(c.edits))
 	for _, e := range c.edits {
 		change.Objects.add(Item{Text: e.mark + " " + e.name, Team: label(e.about)})
 		if !e.isByPlatform() {
@@ -281,6 +282,7 @@ func (c *comparison) describe() (change Change, hasEffect bool) {
 }
 
 func (c *comparison) routes(refs []snapshot.Ref) (routes Excerpt) {
+	routes.First = slices.Grow(routes.First, len(refs))
 	for _, ref := range refs {
 		routes.add(Item{Text: ref.String(), Team: label(c.teamOf(ref.Namespace))})
 	}
@@ -288,7 +290,7 @@ func (c *comparison) routes(refs []snapshot.Ref) (routes Excerpt) {
 }
 
 // settings formats the changed settings at once, because keeping them would keep both results in memory.
-func (c *comparison) settings() (lines Excerpt) {
+func (c *comparison) settings() (lines RouteEffects) {
 	changes := c.step.Settings
 	if c.cause() == Team { // The status 500 of a route that has lost its Service would only repeat "stops".
 		isListed := map[snapshot.Ref]bool{}
@@ -304,7 +306,7 @@ func (c *comparison) settings() (lines Excerpt) {
 		for _, route := range setting.Routes {
 			routes = append(routes, route.Object)
 		}
-		item := Item{Text: setting.Summary(), withoutCounts: shorten(setting.Edit())}
+		item := RouteEffect{Text: setting.Summary(), withoutCounts: shorten(setting.Edit())}
 		item.SameRoutes = len(routes) > maxItems && slices.Equal(routes, previous)
 		if !item.SameRoutes {
 			item.Routes = c.routes(routes).First
