@@ -186,9 +186,7 @@ func (g *gateway) result() servedResult {
 		// The order of guards and of equal matches follows the age of their objects, which a file does not have.
 		rows := rowStart.Split(table, -1)
 		for i, row := range rows {
-			cells := slices.Sorted(slices.Values(htmlTags.Split(row, -1)))
-			// The page joins equal guards only if they are adjacent, which also depends on that order.
-			rows[i] = strings.Join(slices.Compact(cells), "|")
+			rows[i] = strings.Join(slices.Sorted(slices.Values(htmlTags.Split(row, -1))), "|")
 		}
 		slices.Sort(rows[1:])
 		hosts = append(hosts, strings.Join(rows, "\n"))

@@ -26,8 +26,6 @@ func (r *Route) setGuards(g ir.Guards) {
 	if g.RateLimit != nil {
 		r.addGuard("globalRateLimit")
 	}
-	r.Guards = slices.Compact(r.Guards)
-	r.tableGuards = slices.Compact(r.tableGuards)
 }
 
 func (r *Route) addFeature(f *ir.Feature) {
@@ -54,9 +52,16 @@ func (r *Route) addFeature(f *ir.Feature) {
 	r.addGuard(kind)
 }
 
-func (r *Route) addGuard(name string) {
-	r.Guards = append(r.Guards, name)
-	r.tableGuards = append(r.tableGuards, name)
+func (r *Route) addGuard(name string) { r.addGuardAs(name, name) }
+
+// addGuardAs adds each name once. Several policies can set the same kind of guard, and their order follows their age.
+func (r *Route) addGuardAs(name, inTable string) {
+	if !slices.Contains(r.Guards, name) {
+		r.Guards = append(r.Guards, name)
+	}
+	if !slices.Contains(r.tableGuards, inTable) {
+		r.tableGuards = append(r.tableGuards, inTable)
+	}
 }
 
 // login has the ways in which a client without credentials can pass an authentication.
@@ -73,8 +78,7 @@ func (r *Route) addLogin(name string, l login) {
 	case l.isOptional, slices.ContainsFunc(l.skipFrom, coversAllAddresses):
 		r.addGuard(name + " (optional)")
 	case len(l.skipFrom) > 0:
-		r.Guards = append(r.Guards, name+" (optional)")
-		r.tableGuards = append(r.tableGuards, name+" (except "+abridge(l.skipFrom)+")")
+		r.addGuardAs(name+" (optional)", name+" (except "+abridge(l.skipFrom)+")")
 		r.asksOthers = true
 	default:
 		r.Access = authenticated
