@@ -91,10 +91,12 @@ func (c certificateHosts) yieldingTo(t *topology, s *ir.SectionFragment, name st
 		}
 		return nil
 	}
-	winner, loser, at := h.Origin, s.Origin, s.At
+	winner, loser := h.Origin, s.Origin
+	at := s.At
 	var result *ir.HostFragment
 	if isOlderElsewhere(s.Origin, h.Origin) {
-		winner, loser, at = s.Origin, h.Origin, h.At
+		winner, loser = loser, winner
+		at = h.At
 		result = h
 	}
 	if loser != nil && name == s.Hostname && !slices.Equal(h.TLS.Certificates, s.TLS.Certificates) {
