@@ -266,7 +266,6 @@ func (c *comparison) describe() (change Change, hasEffect bool) {
 		return change, false
 	}
 	teams := map[string]bool{}
-	change.Objects.First = slices.Grow(change.Objects.First, len(c.edits))
 	for _, e := range c.edits {
 		change.Objects.add(Item{Text: e.mark + " " + e.name, Team: label(e.about)})
 		if !e.isByPlatform() {
@@ -282,7 +281,6 @@ func (c *comparison) describe() (change Change, hasEffect bool) {
 }
 
 func (c *comparison) routes(refs []snapshot.Ref) (routes Excerpt) {
-	routes.First = slices.Grow(routes.First, len(refs))
 	for _, ref := range refs {
 		routes.add(Item{Text: ref.String(), Team: label(c.teamOf(ref.Namespace))})
 	}
@@ -306,7 +304,7 @@ func (c *comparison) settings() (lines RouteEffects) {
 		for _, route := range setting.Routes {
 			routes = append(routes, route.Object)
 		}
-		item := RouteEffect{Text: setting.Summary(), withoutCounts: shorten(setting.Edit())}
+		item := RouteEffect{Text: setting.Summary(), WithoutCounts: shorten(setting.Edit())}
 		item.SameRoutes = len(routes) > maxItems && slices.Equal(routes, previous)
 		if !item.SameRoutes {
 			item.Routes = c.routes(routes).First

@@ -56,7 +56,7 @@ type Item struct {
 	Team string `json:"team,omitempty"`
 }
 
-// RouteEffects is like Excerpt. Its items have their own type, because the history keeps thousands of the smaller Item.
+// RouteEffects is like Excerpt, for items that have routes.
 type RouteEffects struct {
 	First []RouteEffect `json:"first"`
 	More  int           `json:"more,omitempty"`
@@ -69,8 +69,8 @@ type RouteEffect struct {
 	// SameRoutes stands for the Routes of the previous item. One RoutePolicy can change many settings of thousands of routes.
 	SameRoutes bool `json:"same_routes,omitempty"`
 
-	// withoutCounts is the Text of a setting for a tenant.
-	withoutCounts string
+	// WithoutCounts is the Text of a setting for a tenant.
+	WithoutCounts string `json:"-"`
 }
 
 func (e *Excerpt) add(item Item) {
@@ -123,7 +123,7 @@ func (e Excerpt) forTenant(tenant string) Excerpt {
 func (e RouteEffects) onRoutesOf(tenant string) (own RouteEffects) {
 	hasRoutes := false
 	for _, item := range e.First {
-		item.Text = cmp.Or(item.withoutCounts, item.Text)
+		item.Text = cmp.Or(item.WithoutCounts, item.Text)
 		if !item.SameRoutes {
 			item.Routes = Excerpt{First: item.Routes}.forTenant(tenant).First
 			hasRoutes = len(item.Routes) > 0
@@ -270,15 +270,6 @@ func (l List) Newest(n int) []Change {
 		newest[n-1] = l.Changes[i]
 	}
 	return newest
-}
-
-// LastTimes returns the time of the newest change of each cause.
-func (l List) LastTimes() map[string]time.Time {
-	times := map[string]time.Time{}
-	for _, c := range slices.Backward(l.Changes) {
-		times[c.Cause] = c.Time
-	}
-	return times
 }
 
 // Write prints the ten newest changes.

@@ -22,9 +22,6 @@ import (
 	"github.com/chancery-gateway/chancery/translators"
 )
 
-// Each cause has its own bound, so that teams cannot push the platform's changes out of the list.
-const maxPlatformChanges, maxTeamChanges = 20, 50
-
 // The causes of a change or a stop, as metrics name them.
 const (
 	Platform = "platform"
@@ -60,6 +57,7 @@ type publication struct {
 // History follows the publications of a gateway. It keeps only the newest result, and texts about the earlier ones.
 type History struct {
 	options Options
+	since   time.Time
 	pending atomic.Pointer[publication]
 	wake    chan struct{}
 
@@ -67,10 +65,10 @@ type History struct {
 	mu      sync.Mutex
 	last    *publication
 	tracker serving.Tracker
-	// served and stopCauses are replaced, and never modified, because Routes returns them.
+	// served, stopCauses and records are replaced, and never modified, because they are read without the lock.
 	served     map[snapshot.Ref]bool
 	stopCauses map[snapshot.Ref]string
-	list       List
+	records    []record
 	losses     []certnames.Loss
 	follower   *plan.Follower
 	lostGuards []LostGuards
@@ -78,7 +76,7 @@ type History struct {
 
 // New returns an empty history. Call Run to start it.
 func New(o Options) *History {
-	return &History{options: o, wake: make(chan struct{}, 1), list: List{Since: time.Now(), Changes: []Change{}}}
+	return &History{options: o, wake: make(chan struct{}, 1), since: time.Now()}
 }
 
 // Add queues a published result without blocking. It replaces one that is still queued, and both then count as one change. Call it
@@ -115,10 +113,32 @@ func (h *History) Run(ctx context.Context) error {
 
 // List returns the recent changes.
 func (h *History) List() List {
+	list := List{Since: h.since, Changes: []Change{}}
+	for _, r := range h.currentRecords() {
+		change, err := r.change()
+		if err != nil {
+			h.options.Log.Error("cannot read a recent change", "error", err)
+			continue
+		}
+		list.Changes = append(list.Changes, change)
+	}
+	return list
+}
+
+// LastTimes returns the time of the newest change of each cause.
+func (h *History) LastTimes() map[string]time.Time {
+	times := map[string]time.Time{}
+	for _, r := range slices.Backward(h.currentRecords()) {
+		times[r.cause] = r.time
+	}
+	return times
+}
+
+func (h *History) currentRecords() []record {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.recordPending()
-	return List{Since: h.list.Since, Changes: slices.Clone(h.list.Changes)}
+	return h.records
 }
 
 // Routes describes the route objects of the last result.
@@ -223,13 +243,10 @@ func (h *History) updateStopCauses(c *comparison) {
 func (h *History) append(change Change) {
 	h.options.Log.Info("configuration changed", "by", change.Authors(), "objects", change.Objects.String(),
 		"effects", strings.Join(change.Lines(maxLoggedRoutes), " | "))
-	room := map[string]int{Platform: maxPlatformChanges, Team: maxTeamChanges}
-	var kept []Change
-	for _, c := range slices.Concat([]Change{change}, h.list.Changes) {
-		if room[c.Cause] > 0 {
-			room[c.Cause]--
-			kept = append(kept, c)
-		}
+	r, err := newRecord(change)
+	if err != nil {
+		h.options.Log.Error("cannot keep the change", "error", err)
+		return
 	}
-	h.list.Changes = kept
+	h.records = withNewest(r, h.records)
 }

@@ -112,7 +112,7 @@ func (g stateCollector) Collect(to chan<- prometheus.Metric) {
 	for labels, n := range countByCode(g.pipeline.Findings(), grants) {
 		gauge(descByCode, n, labels[:]...)
 	}
-	for cause, at := range g.history.List().LastTimes() {
+	for cause, at := range g.history.LastTimes() {
 		gauge(descChanged, at.Unix(), cause)
 	}
 	gauge(descPlatform, countPlatformErrors(g.pipeline.Findings(), s.PlatformNamespaces(), grants))
