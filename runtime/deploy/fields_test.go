@@ -37,15 +37,15 @@ func leaves(schema any, path string, out []string) []string {
 	return out
 }
 
-// docs/guides/emissary-migration.md has each field of each of Emissary's kinds once, and no other.
+// translators/frontend/emissary/README.md has each field of each of Emissary's kinds once, and no other.
 func TestFieldsAreDocumented(t *testing.T) {
-	text, err := os.ReadFile("../../docs/guides/emissary-migration.md")
+	text, err := os.ReadFile("../../translators/frontend/emissary/README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, section, found := strings.Cut(string(text), "\n## Fields\n")
 	if !found {
-		t.Fatal("docs/guides/emissary-migration.md has no section on fields")
+		t.Fatal("translators/frontend/emissary/README.md has no section on fields")
 	}
 	section, _, _ = strings.Cut(section, "\n## ")
 	rows := map[string][]string{}
@@ -83,18 +83,18 @@ func TestFieldsAreDocumented(t *testing.T) {
 				}
 			}
 			if len(by) != 1 {
-				t.Errorf("%s %s appears %d times in docs/guides/emissary-migration.md: %v", kind, field, len(by), by)
+				t.Errorf("%s %s appears %d times in translators/frontend/emissary/README.md: %v", kind, field, len(by), by)
 			}
 		}
 		for _, row := range rows[kind] {
 			if !used[row] {
-				t.Errorf("docs/guides/emissary-migration.md has %s %s, which the CRD lacks", kind, row)
+				t.Errorf("translators/frontend/emissary/README.md has %s %s, which the CRD lacks", kind, row)
 			}
 		}
 	}
 	for kind := range rows {
 		if kind != "Kind" && !kinds[kind] {
-			t.Errorf("docs/guides/emissary-migration.md has the kind %q", kind)
+			t.Errorf("translators/frontend/emissary/README.md has the kind %q", kind)
 		}
 	}
 	if count < 250 {
