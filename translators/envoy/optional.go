@@ -121,7 +121,8 @@ func (e *Emitter) validateOptional(part any, what, name string, origins []ir.Ori
 // CodeChangeRejected reports an invalid change of a translator. For an omitted filter, Detail has the translator's name.
 var CodeChangeRejected = snapshot.Notice.Code("CH-EXTEND-005", "A translator's change was rejected",
 	"The validator rejected a resource that a translator changed or a filter that it added, or the resource has a dangling reference.",
-	"Fix the translator. The rejected part fails closed; with failure policy skip, it is served without the change.")
+	"Fix the translator. The rejected part fails closed; with failure policy skip, it is served without the change. "+
+		"A route returns 503 even with skip if the translator also gave it a guard or identity headers.")
 
 // withoutRejectedFilters returns a route and its translated features without the optional custom filters that Envoy rejects.
 func withoutRejectedFilters(r *ir.Route, list []*cachedFeature) (_ *ir.Route, kept []*cachedFeature, diagnostics []snapshot.Diagnostic) {

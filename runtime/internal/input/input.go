@@ -41,7 +41,7 @@ type Gap = gap.Gap
 type Options struct {
 	// Stdin is read for the path "-".
 	Stdin io.Reader
-	// Exclude lists glob patterns of files and directories to ignore.
+	// Exclude lists glob patterns of files and directories to ignore. It does not apply to the files that a kustomization includes.
 	Exclude []string
 	// SkipsLink, if set, reports whether a path is a symbolic link that must not be followed. The caller reports its gap.
 	SkipsLink func(path string) bool

@@ -271,7 +271,9 @@ var (
 		"`chancery review` cannot compare the files of the submodule's two commits.",
 		"Check out the submodule. If it has no manifests, pass its path to --allow-unchecked.")
 	codeSparse = snapshot.Notice.Code("CH-FILE-506", "A file is outside the sparse checkout",
-		"`chancery review` reads the working tree, which lacks the file. It fails only if the change adds, edits or removes the file.",
+		"`chancery review` reads the working tree, which lacks the file. It fails only if the change adds, edits or removes the file. "+
+			"An edit passes if its content in git shows that it cannot affect a route. With --render, or in a clone with --filter that "+
+			"lacks the content, the file's name decides.",
 		"Add its directory to the sparse checkout. If it has no manifests, pass it to --exclude or --allow-unchecked.")
 	codeUnmerged = snapshot.Notice.Code("CH-FILE-503", "Wasm modules or keys are not in the base branch",
 		"`chancery review` takes these files from the base branch, so it runs without those that only the working tree has.",

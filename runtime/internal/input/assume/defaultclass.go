@@ -104,6 +104,8 @@ func (r *Revision) defaultClass() string {
 			return class.Name
 		}
 	}
+	// Without a default class, an Ingress is adopted under an assumed name. Chancery's or Emissary's kinds show that the repository
+	// is for this installation, so its Ingresses are not another controller's.
 	isOwnKind := func(k snapshot.GroupKind) bool {
 		return k.Group == v1alpha1.KindRoutePolicy.Group || k.Group == snapshot.EmissaryGroup
 	}

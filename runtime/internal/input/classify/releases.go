@@ -67,7 +67,8 @@ func (r Release) breaks(old Release) bool {
 	return fails && slices.Equal(r.Chart.MissingDependencies(), old.Chart.MissingDependencies())
 }
 
-// determines reports whether the cluster gets the same output from a template as the release has.
+// determines reports whether the cluster gets the same output from a template as the release has. It may not if the template
+// asks for the cluster's APIs or objects, or whether the release is an installation or an upgrade.
 func (r Release) determines(all helm.Templates, name string) bool {
 	if all[name] == nil {
 		return true

@@ -61,7 +61,7 @@ func deployApart(a, b *target) bool {
 		!slices.ContainsFunc(a.destinations, sharesCluster) && !slices.ContainsFunc(a.objects, sharesApplication)
 }
 
-// environments returns one for each destination of the group.
+// environments returns one for each destination of the group. With several entry points, its name is ENTRY@DESTINATION.
 func (g group) environments(o Options, groups []group) (all []Environment) {
 	destinations := destinationsOf(slices.Concat(g.own, g.shared))
 	if !o.separates(destinations) {

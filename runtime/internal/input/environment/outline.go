@@ -40,6 +40,7 @@ func (t *tree) addKustomization(index string, isNested bool) {
 	isOverlay := slices.ContainsFunc(slices.Collect(maps.Keys(k.files)), func(file string) bool { return !isWithin(dir, file) })
 	// The kustomization above decides about a mere part of its directory.
 	isPart := isNested && !isOverlay
+	// A Component is read through the overlays that include it.
 	isComponent := slices.ContainsFunc(t.read(index).objects, func(o snapshot.Ref) bool { return o.Kind == types.ComponentKind })
 	if !isPart && !isComponent {
 		t.targets = append(t.targets, k)
@@ -108,6 +109,7 @@ func (t *tree) addNamedFiles(k *target, dir string, value any) {
 type inclusion struct{ dir, index string }
 
 // isOfOverlay reports whether the included kustomization is deployed too, as when staging includes ../production.
+// A sibling named base or bases is only a part of its overlays, which may add its guards.
 func (i inclusion) isOfOverlay() bool {
 	included := filepath.Dir(i.index)
 	isSibling := i.dir != "." && filepath.Dir(included) == filepath.Dir(i.dir)

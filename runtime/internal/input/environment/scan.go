@@ -245,7 +245,7 @@ func (t *tree) isLibrary(dir string) bool {
 	return index["type"] == "library"
 }
 
-// addChart adds a candidate for each values file of a chart.
+// addChart adds a candidate for each values file of a chart, or one with its defaults if it has none. --values replaces those files.
 func (t *tree) addChart(dir string) {
 	index := filepath.Join(dir, "Chart.yaml")
 	if t.isLibrary(dir) {

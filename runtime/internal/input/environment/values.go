@@ -108,6 +108,7 @@ func (s *valuesSearch) listFiles() {
 				}
 				dir, name := filepath.Dir(path), entry.Name()
 				isHelms := helm.IsOwnFile(name) && t.has(filepath.Join(dir, "Chart.yaml"))
+				// A chart's tests keep their values in ci. A review renders them, because they can turn on a guard's template.
 				isTestData := name == "ci" && s.head.base == nil
 				isSkipped := isHelms || isTestData || t.Excludes(start, path) || t.belongsToTool(path)
 				switch {

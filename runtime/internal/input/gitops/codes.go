@@ -12,7 +12,9 @@ var (
 		"--destination selects another cluster, so the objects of the Argo CD Application are not checked. The result "+
 			"is still complete. The flag must match the name or server of an Application's destination, and in-cluster selects Argo "+
 			"CD's own cluster. Without the flag, --follow checks Argo CD's own cluster, or the first destination if no "+
-			"Application of the entry uses that cluster. Applications for other clusters then count as not checked.",
+			"Application of the entry uses that cluster. Applications for other clusters then count as not checked. "+
+			"If no Application uses in-cluster, and the app of apps deploys its Applications to another name, such as hub, that name is "+
+			"taken for Argo CD's own cluster.",
 		"Check that cluster in its own run. If it is the same cluster, add its name or server URL to --destination.")
 	codeInvalid = snapshot.Notice.Code("CH-FILE-402", "A source cannot be deployed",
 		"A Kustomization, Application or release is invalid, its path is missing or leaves the repository, or it is part of a cycle. As a warning: Flux would apply nothing of the path.",

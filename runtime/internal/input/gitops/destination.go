@@ -129,7 +129,8 @@ func (s *step) mayLeaveOut(cluster string) bool {
 }
 
 // dependsOnDestination reports whether the run for another cluster misses an Application. Of the other clusters' objects, a run
-// follows only the Applications and ApplicationSets in Argo CD's own.
+// follows only the Applications and ApplicationSets in Argo CD's own. An Application that a remote cluster deploys to a further
+// cluster therefore stays a gap.
 func (w *walk) dependsOnDestination(o *object) bool {
 	for child := o; child.deployer != nil; child = child.deployer {
 		for _, cluster := range clustersOf([]*object{child.deployer}) {

@@ -18,7 +18,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/source/files"
 )
 
-// This file gives the objects of -k the namespaces that Flux and Argo CD give them.
+// This file gives the objects of -k the namespaces that Flux and Argo CD give them. Those take precedence over
+// --default-namespace. A directory that several objects deploy is checked in each of their namespaces.
 
 // addTargets records the directories that the deployers of a file deploy. root is the path in which the file was found.
 func (d *Kustomizations) addTargets(root, file string) {

@@ -242,7 +242,7 @@ func TestFlaggerReleaseStaysGuarded(t *testing.T) {
 			}
 		}
 	}
-	c.check(json.Unmarshal(c.json(c.fromGuide("canary", "flagger.yaml")[1]), &canary))
+	c.check(json.Unmarshal(c.json(c.fromGuide("canary", "flagger.yaml")[0]), &canary))
 	s := canary.Spec.Service
 	c.apply(teamService("my-app-canary"), teamService("my-app-primary"), teamService("my-app"))
 	for _, weight := range []int{0, 10, 50, 0} {
