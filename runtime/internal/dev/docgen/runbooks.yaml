@@ -7,30 +7,35 @@ ways:
   release: "Only if `helm history` lists an upgrade that matches the start of the problem, run `helm rollback`."
 runbooks:
   MostRequestsFail:
-    meaning: Three teams (or all, if fewer have traffic) and a quarter of all get more failures than successes, and at least one request a second fails. If no change precedes it, check what they share, such as nodes, DNS and auth servers.
+    meaning: Three teams (or all, if fewer have traffic) and a quarter of all get more failures than successes, and at least one request a second fails. If no change precedes it, check what they share, such as nodes, DNS and auth servers. It counts teams, so one large team's outage does not page. That needs `trafficAttribution`. Without it, the gateway counts as one team, and an outage of most of its traffic pages.
     commands: [chancery status]
     back: change
   TeamsLockedOut:
-    meaning: Three teams (or all) and half of all have lost 90% of their successes, and 4xx responses have risen. The access log's `rejection.policy` names the guard.
+    meaning: Three teams (or all) and half of all have lost 90% of their successes, and 4xx responses have risen. The access log's `rejection.policy` names the guard. The alert needs 15 minutes of history, and counts teams as [`ChanceryMostRequestsFail`](#chancerymostrequestsfail) does.
     commands: [chancery status, chancery explain --cluster URL]
     back: change
   HTTPSFails:
     meaning: >-
       Half of the TLS handshakes are lost, and the loss began within five minutes of a change by the platform, a new pod or a new version.
       Either failed handshakes have replaced a quarter of them, or a port with traffic is gone. Look for a wrong certificate, a deleted listener or stricter TLS settings.
+      The gateway needs 0.1 handshakes a second. After a burst or an outage of over six minutes, the alert is less sensitive for an hour.
+      Clients such as curl complete the handshake before they reject a certificate's name, so Envoy counts a success. [`ChanceryCertificateLostHosts`](#chancerycertificatelosthosts) covers those.
     commands: [chancery status, "curl -v https://HOST/"]
     back: change
   WorseAfterChange:
     meaning: >-
       A team, the whole gateway or its TLS handshakes have lost 5% of their successes, and the loss began within five minutes of a change by the platform, a new pod or a new version.
       Redirects, 4xx responses or failed handshakes have replaced a quarter of them. The change may be unrelated or intended, as when you block a scraper.
-      The access log's `rejection.policy` names the guard that rejects a request. The alert ends after two hours.
+      The access log's `rejection.policy` names the guard that rejects a request. The alert ends after two hours, even if the loss continues.
+      It often misses a loss of less than half of the successes. On a site with bursts of traffic, it can miss a total loss.
+      The gateway needs 0.1 handshakes a second, and a team 0.1 successful requests a second. After a burst or an outage of over six minutes, the alert is less sensitive for an hour.
     commands: [chancery status, chancery explain --cluster URL]
     back: change
   AuthServerFails:
     meaning: >-
       Most checks by an auth server fail for at least three teams. A namespace without a Tenant counts as a team, and a denied request is not a failed check.
       Clients get 403 by default. **With `failOpen`, their requests pass unchecked.** Check the server's pods, its DNS name and its NetworkPolicies.
+      An auth server that only one or two teams use does not page. Those teams get `ChanceryAuthChecksFail`.
     commands: [chancery status, "kubectl -n NAMESPACE get pods,endpointslices,networkpolicies"]
     back: change
   AuthChecksFail:
@@ -50,7 +55,7 @@ runbooks:
       A peak between two scrapes does not appear in the pressure, so the alert also fires on a jump of idle timeouts within one minute. A backend that falls silent on all its streams at once causes that too.
       If the heap is full during ordinary traffic, raise `resources.limits.memory`. Otherwise, find the backend for which Envoy holds the data.
 
-      `chancery status` [lists those backends and their tenants](../guides/troubleshoot.md#envoys-heap) for the Envoy in its own pod, so run it in the pod that the alert names. In split mode, it cannot ask Envoy. Use these queries instead:
+      `chancery status` lists those backends and their tenants for the Envoy in its own pod, so run it in the pod that the alert names. In split mode, it cannot ask Envoy. Use these queries instead:
 
       ```promql
       # The heap's pressure in percent, for each pod
@@ -70,7 +75,7 @@ runbooks:
       A stalled reader of the access log also fills the heap, because Envoy keeps the lines that it cannot write. The log then lacks recent requests, and `envoy_filesystem_write_total_buffered` grows in the pod's `/metrics`. Check the node's container runtime and disk, or the program that reads the log's pipe.
     commands: [chancery status, kubectl -n chancery top pods]
   WebhookUnreachable:
-    meaning: A call of the API server failed in the last 30 minutes. Often a firewall or NetworkPolicy blocks the pods' port 9443.
+    meaning: A call of the API server failed in the last 30 minutes. Often a firewall or NetworkPolicy blocks the pods' port 9443. The alert reads the API server's metrics, so Prometheus must scrape those.
     commands: [kubectl -n chancery get endpointslices -l kubernetes.io/service-name=chancery-webhook, chancery check --cluster]
   NotReady:
     meaning: A pod fails its [readiness check](../guides/troubleshoot.md#readiness). The alert is critical if most pods of the workload do.
@@ -168,10 +173,12 @@ runbooks:
     commands: [kubectl get events -A --field-selector reason=CertificateExpired]
   CertificateLostHosts:
     meaning: >-
-      A served host [has lost its name in its certificate](../guides/troubleshoot.md#a-certificate-loses-a-host), so clients that check the name reject it.
+      A served host has lost its name in its certificate, so clients that check the name reject it.
+      **Envoy still serves the new certificate**, because a CDN in front of the gateway may expect another name, and the previous key may have leaked.
       The alert is critical if one Secret outside all Tenants has lost hosts of three namespaces. Otherwise it is a warning for the Secret's Tenant, or else for the platform.
       Issue a certificate that names the hosts. Restore the previous Secret only if its key has not leaked. The alert ends after an hour, or when Chancery restarts, even if the names are still missing.
       `chancery explain --cluster https://HOST/` is the check that lasts: it notes a missing name until the certificate has it.
+      A host that was not served just before the change is not reported. That includes a host whose Secret you delete, and create again later with other names.
     commands: [chancery status, kubectl get events -A --field-selector reason=CertificateLostHost]
     back: change
   KeysNotFetched:
