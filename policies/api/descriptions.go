@@ -234,7 +234,8 @@ var descriptions = map[string]map[string]string{
 		"redirect.substitution": "Replacement for each match. It can refer to groups as \\1 to \\9, and cannot have a query.",
 		"response": "Responds without a backend, after the guards. Of the other traffic settings, only cors, " +
 			"responseHeaders and errorPages apply, and so does a route's own CORS setting. The response does not replace ACME " +
-			"challenges or Chancery's probes.",
+			"challenges or Chancery's probes. " +
+			"globalRateLimit does not count its requests.",
 		"response.status":      "HTTP status code, from 200 to 599.",
 		"response.body":        "Literal text of up to 4096 bytes. The default is an empty body.",
 		"response.contentType": "Content type of the body. The default is text/plain.",
@@ -246,7 +247,8 @@ var descriptions = map[string]map[string]string{
 			"the policy's namespace. The default is none.",
 		"requestHeaders.fromSecret[].name": "Name of the header. It has the same limits as a name in set.",
 		"requestHeaders.fromSecret[].secretRef": "Secret with the header's whole value under the key header-value. If that is " +
-			"missing, the routes that need it respond with 503.",
+			"missing, the routes that need it respond with 503. " +
+			"The value is one line of literal text. Surrounding white space is removed.",
 		"responseHeaders.fromSecret":             "Not allowed, because every client would receive the Secret.",
 		"responseHeaders.fromSecret[].name":      "Not allowed.",
 		"responseHeaders.fromSecret[].secretRef": "Not allowed.",
@@ -257,7 +259,8 @@ var descriptions = map[string]map[string]string{
 		"errorPages": "Replaces error responses. The first matching entry applies. A policy can have 16 entries. An empty " +
 			"list turns inherited pages off. A page keeps the headers WWW-Authenticate, Retry-After, Vary, " +
 			"Access-Control-Allow-Origin, -Allow-Credentials and -Expose-Headers, X-Envoy-RateLimited, and RateLimit-Limit, " +
-			"-Remaining and -Reset with or without X-.",
+			"-Remaining and -Reset with or without X-. " +
+			"It drops the others, including Set-Cookie.",
 		"errorPages[].status": "HTTP status code that the client receives. It cannot be a redirect, 204 or 205. By default, " +
 			"a page keeps the status of the error.",
 		"errorPages[].codes": "HTTP status codes to replace, from 400 to 599. A 401 for basic auth is not replaced, so that " +
@@ -268,14 +271,16 @@ var descriptions = map[string]map[string]string{
 		"errorPages[].from":        "Sender of the error: Gateway (the default), Backend or Any.",
 		"upgrades": "Further protocol upgrades to allow, such as websocket or spdy/3.1. CONNECT and upgrades to HTTP/2 or " +
 			"TLS are invalid, because the requests in such a tunnel would skip the guards of other routes. Envoy serves a " +
-			"request with Upgrade: TLS/1.2 as plain HTTP.",
+			"request with Upgrade: TLS/1.2 as plain HTTP. " +
+			"A WebSocket request gets 403 from a route without a backend, such as a redirect or a route that fails closed.",
 		"grpcWeb": "Translates gRPC-Web requests to gRPC. The default is false. An explicit false overrides an inherited " +
 			"policy.",
 
 		"timeouts":         "Request and idle timeouts.",
 		"timeouts.request": "Time for the whole response, as a duration such as 30s. 0s disables it. The default is that of the route's API, or of the Module resource.",
 		"timeouts.idle": "Time that a request or TCP connection may carry no data, as a duration such as 30s. 0s disables " +
-			"it. The default is 5m, or 1h for TCP. A request timeout above 5m raises that default, and one of 0s removes it.",
+			"it. The default is 5m, or 1h for TCP. A request timeout above 5m raises that default, and one of 0s removes it. " +
+			"Without a request timeout, it also ends the copy for a mirror, after 5m if it is unset or 0s.",
 		"retry": "Retries failed requests. By default, HTTPRoutes, GRPCRoutes and Ingresses retry a failed connection " +
 			"twice, for a body of up to 64 KiB, or 1 MiB with a mirror. An Ingress that uses a cluster IP retries five times. " +
 			"A route that adds an x-envoy- request header has no " +
@@ -299,7 +304,8 @@ var descriptions = map[string]map[string]string{
 		"sessionPersistence":         "Keeps a session on one endpoint. Set exactly one of cookie and header.",
 		"sessionPersistence.cookie": "Name of the cookie that Envoy sets. If a namespace's routes on a host have different " +
 			"backends, the route that is matched last keeps this name, and the others get a suffix. The weighted backends of " +
-			"one rule count as one.",
+			"one rule count as one. " +
+			"If several namespaces share a host, their RoutePolicies must choose different names.",
 		"sessionPersistence.drain":    "Keeps the sessions of a terminating pod on that pod while it serves. New sessions go to ready pods. Set it on all routes that share the cookie.",
 		"sessionPersistence.header":   "Name of the response header that Envoy sets, and that the client must send back. It replaces the backend's header of that name, except for mcp-session-id.",
 		"sessionPersistence.path":     "Path of the cookie. The default is /.",
@@ -329,11 +335,11 @@ var descriptions = map[string]map[string]string{
 		"healthCheck.healthyThreshold":        "Number of successful probes that restore an endpoint. The default is 1.",
 		"healthCheck.unhealthyThreshold":      "Number of failed probes that remove an endpoint. The default is 2.",
 		"healthCheck.panicThreshold":          "Percentage of healthy endpoints below which Envoy uses all endpoints. The default is 1.",
-		"outlierDetection":                    "Ejects endpoints that keep failing.",
+		"outlierDetection":                    "Ejects endpoints that keep failing. If all are ejected, Envoy still uses them.",
 		"outlierDetection.consecutive5xx":     "Number of consecutive 5xx responses that eject an endpoint. The default is 5.",
 		"outlierDetection.interval":           "Time between checks for ejected endpoints to restore, as a duration of at least 100ms. The default is 10s.",
 		"outlierDetection.baseEjectionTime":   "Duration of the first ejection. Repeated ejections last longer. The default is 30s.",
-		"outlierDetection.maxEjectionPercent": "Percentage of the endpoints that can be ejected. One endpoint always can. The default is 10, or 50 with --zone-routing.",
+		"outlierDetection.maxEjectionPercent": "Percentage of the endpoints that can be ejected. One endpoint always can. The default is 10, or 50 with --zone-routing. Set 100 if one zone can have more than half of the pods.",
 
 		"cors": "Answers preflight requests before authentication, and adds CORS headers to responses. As with a route's " +
 			"own CORS setting, Envoy echoes an allowed origin, and adds Origin to the backend's Vary. A preflight gets 200 " +

@@ -17,7 +17,10 @@ var (
 		"Two listeners on the same address and port are not distinct, or another object uses the port. HTTP and HTTPS can "+
 			"share a port, and so can TCP and UDP. Where Gateways share --bind-address, spec.addresses cannot take a part of "+
 			"another's traffic: a Gateway does not get 10.0.0.5:80 if another namespace's Gateway, or a Listener resource, "+
-			"has 0.0.0.0:80.",
+			"has 0.0.0.0:80. "+
+			"A command that reads only files may not know that each Gateway has its own Service. It can then report two "+
+			"Gateways on port 80, or reject an internal Gateway on 8080 or 8443 (CH-GATEWAY-003). Use --discover or --cluster, "+
+			"or name the main Service: --namespace chancery --gateway-service-template chancery.",
 		"Give them different ports or hostnames.")
 	codeCertificate = snapshot.Unresolved.Code("CH-GATEWAY-005", "Invalid listener certificate",
 		"A certificateRef does not refer to a Secret with a certificate and key, or refers to another namespace without a "+

@@ -25,8 +25,10 @@ const servesIngressesPath = "metadata.annotations[" + AnnotationServesIngresses 
 var (
 	codeSharingIgnored = snapshot.Notice.Code("CH-GATEWAY-060", "The annotation serves-ingresses has no effect",
 		"The object is served as without the annotation. Only a Gateway of the platform can share the listeners of Ingresses. "+
-			"A command that reads files takes the platform's namespaces from --namespace and --policy-namespaces.",
-		"Meet the conditions in docs/reference/gateway-services.md, or remove the annotation.")
+			"A command that reads files takes the platform's namespaces from --namespace and --policy-namespaces. "+
+			"The Gateway needs Chancery's class without a pool, a listener for HTTP on 8080 or for HTTPS on 8443, none on 80 or 443, "+
+			"and no requested address. Ingresses must use the default listeners.",
+		"Meet the condition that the message names, or remove the annotation.")
 	codeSharingPrivate = snapshot.Closed.Code("CH-GATEWAY-061", "An internal Gateway cannot share the address of Ingresses",
 		"The Gateway has the annotation chancery.dev/serves-ingresses, and asks for an internal load balancer. "+
 			"It is served only on a Service or address of its own. Without one, its listeners on 8080 and 8443 are rejected.",

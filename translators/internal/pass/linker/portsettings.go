@@ -10,7 +10,9 @@ import (
 
 var codeNotPortOwner = snapshot.Notice.Code("CH-LINK-042", "Only the owner of a port can use this client setting",
 	"healthPath, and a listener's settings for slashes and underscores, apply only if the Gateway owns the port. "+
-		"healthPath hides a path of every host, so the Gateway must also be in a platform namespace or have its own Service. The listener is served without the setting.",
+		"healthPath hides a path of every host, so the Gateway must also be in a platform namespace or have its own Service. The listener is served without the setting. "+
+		"On a shared port, the first of these is the owner: a Gateway in a platform namespace (even of an adopted class), "+
+		"one in a namespace without a Tenant, a tenant's Gateway, and one of an adopted class.",
 	"Remove the setting, or give the Gateway its own Service.")
 
 // alignFailedSettings gives a section the value of the port's owner if either has an error in that setting. Otherwise a typo in

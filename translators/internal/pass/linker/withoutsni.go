@@ -17,7 +17,9 @@ var codeNeedsSNI = snapshot.Notice.Code("CH-LINK-041", "A host is not served wit
 	"The setting serve-without-sni or the client setting defaultListener does not apply to this host or port. Its "+
 		"clients must send a TLS server name. A port has one default listener, and a tenant can choose it only on a port "+
 		"that the tenant owns. If a platform Gateway chooses it, a team's HTTPS or TLS listener on that port needs a "+
-		"hostname, or it is rejected.",
+		"hostname, or it is rejected. "+
+		"A host gets 421 without a server name if it asks for client certificates, has a stricter TLS version, cipher list "+
+		"or curve list, treats slashes or underscores differently from the default listener, or belongs to another Gateway.",
 	"See the message and docs/reference/gateway-services.md.")
 
 // guestObstacle returns why a host's clients could bypass its TLS settings on the default connections, or "".
