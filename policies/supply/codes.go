@@ -25,7 +25,8 @@ var (
 	codeHidden = snapshot.Notice.Code("CH-POLICY-090", "Policy in a hidden directory is skipped",
 		"An archive has policies in a directory whose name starts with a dot. They are not enforced, as in a policy directory. "+
 			"They do load if the archive has no other policy, if another file of a source names one of their packages, "+
-			"or if the archive has a top-level data.json, which `opa build` always writes.",
+			"or if the archive has a top-level data.json, which `opa build` always writes. "+
+			"The libraries, data files and objects of an archive's hidden directories always load, because a policy can depend on them.",
 		"Move them to a visible directory to enforce them, or leave them out of the archive.")
 	codeNoMetadata = snapshot.Notice.Code("CH-POLICY-091", "Bundle may have lost its METADATA",
 		"A bundle from `opa build -O` or `opa build -t wasm` has a policy without METADATA. The build can remove it, and with it options such as enforcement, match and defaults. "+

@@ -16,7 +16,7 @@ import (
 
 // KeySource is the remote JSON Web Key Set of one provider of a JWT or OIDC guard, or the discovery document of its issuer.
 type KeySource struct {
-	// Owner is the guard's namespace. Sources with different owners must not share keys.
+	// Owner is the guard's namespace. Sources with different owners must not share keys, because a key set can hold secrets.
 	Owner string
 	URL   string
 	// Cluster leads to the server. Rewritten means that a Wasm module has changed how Envoy connects to it.

@@ -39,7 +39,8 @@ func (l limit) tolerance() time.Duration { return min(l.step/10, maxEarly) }
 type decision struct {
 	allowed          bool
 	burst, remaining int64
-	// wait is the time until the next token if none remains.
+	// wait is the time until the next token if none remains. Envoy's bucket can refill at another moment, so a client may have to
+	// wait longer than Retry-After states, by up to the time for one token.
 	wait time.Duration
 }
 

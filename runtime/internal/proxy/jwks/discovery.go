@@ -11,6 +11,7 @@ import (
 )
 
 // A discovery document is fetched, kept and shared like a key set, and takes the place of the keys in keySet.
+// A missing document never delays readiness, because the issuer can be behind this gateway.
 
 const (
 	// documentPrefix starts the setID of a discovery document.

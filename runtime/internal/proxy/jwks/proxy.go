@@ -23,6 +23,7 @@ import (
 )
 
 // Proxy selects the key servers that are reached through a forward proxy. The zero value selects none.
+// It applies only to Chancery's fetches. When Envoy fetches the keys, it connects directly.
 type Proxy struct {
 	// URL is that of --jwks-proxy, or "".
 	URL string

@@ -18,6 +18,7 @@ const (
 )
 
 // queueLimits are the numbers of jobs that can wait for one namespace, for one of its users, and for that user from one address.
+// A request beyond one of them gets 429, as it does after maxWait.
 var queueLimits = []int{1024, 128, 32}
 
 // job is the computation of one hash.

@@ -10,7 +10,8 @@ import (
 )
 
 var codeNoVerifier = snapshot.Notice.Code("CH-RUN-040", "Envoy has no password verifier",
-	"Envoy checks only {SHA} hashes itself. Without a Chancery process next to it, users with other hashes are rejected.",
+	"Envoy checks only {SHA} hashes itself. Without a Chancery process next to it, users with other hashes get 503, "+
+		"or 401 if the file also has {SHA} users. That applies to the output of chancery compile, and to an older chancery proxy.",
 	"Run Envoy with chancery serve or chancery proxy of this version, or create the hashes with htpasswd -s.")
 
 // Unverified returns a warning for each guard of a result that needs a verifier. subject names the Envoy that has none.

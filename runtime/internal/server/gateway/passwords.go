@@ -32,7 +32,8 @@ func serveGuards(ctx context.Context, l net.Listener, verifier *passwords.Verifi
 }
 
 // listenPasswords opens the socket on which the supervised Envoy reaches the password verifier. Unlike a port, a socket file cannot
-// be the backend of a route. Without the socket, only the guards that need it fail.
+// be the backend of a route. Without the socket, only the guards that need it fail. They also fail while Chancery restarts
+// under an Envoy that outlives it.
 func (g *Gateway) listenPasswords() (stop func()) {
 	if g.options.Envoy == "" {
 		return func() {}

@@ -14,6 +14,7 @@ import (
 
 // Within one filter, Envoy takes a token from the limit with the lowest rate first, and never returns it. A burst that a limit of 2
 // a second rejects would then use up a quota of 60 an hour. This file spreads such limits over several slots, so that the quota comes last.
+// Limits after authentication lose that order if other guards have taken all steps, or if the route has filters in its own chain.
 
 // placeLimits puts the limits of a route into slots. It runs after the other filters have taken theirs.
 func (b *setBuilder) placeLimits() {
