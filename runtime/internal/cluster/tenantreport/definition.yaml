@@ -64,7 +64,7 @@ spec:
               type: array
               items: {type: string}
             inherited:
-              description: Up to 50 distinct guards and settings that the platform gives to the tenant's routes.
+              description: Up to 50 distinct guards and settings that the platform gives to the tenant's routes. It omits mutations, most settings of routes that fail closed, and the settings of listeners, including an AuthService and the Module resource's ip_allow.
               type: array
               items:
                 type: object
