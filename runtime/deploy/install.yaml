@@ -1308,7 +1308,7 @@ spec:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 errorPages:
-                  description: Replaces error responses. The first matching entry applies. A policy can have 16 entries. An empty list turns inherited pages off. A page keeps the headers WWW-Authenticate, Retry-After, Vary, Access-Control-Allow-Origin, -Allow-Credentials and -Expose-Headers, X-Envoy-RateLimited, and RateLimit-Limit, -Remaining and -Reset with or without X-.
+                  description: Replaces error responses. The first matching entry applies. A policy can have 16 entries. An empty list turns inherited pages off. A page keeps the headers WWW-Authenticate, Retry-After, Vary, Access-Control-Allow-Origin, -Allow-Credentials and -Expose-Headers, X-Envoy-RateLimited, and RateLimit-Limit, -Remaining and -Reset with or without X-. It drops the others, including Set-Cookie.
                   items:
                     properties:
                       body:
@@ -1897,7 +1897,7 @@ spec:
                     type: string
                   type: array
                 outlierDetection:
-                  description: Ejects endpoints that keep failing.
+                  description: Ejects endpoints that keep failing. If all are ejected, Envoy still uses them.
                   properties:
                     baseEjectionTime:
                       description: Duration of the first ejection. Repeated ejections last longer. The default is 30s.
@@ -1909,7 +1909,7 @@ spec:
                       description: Time between checks for ejected endpoints to restore, as a duration of at least 100ms. The default is 10s.
                       type: string
                     maxEjectionPercent:
-                      description: Percentage of the endpoints that can be ejected. One endpoint always can. The default is 10, or 50 with --zone-routing.
+                      description: Percentage of the endpoints that can be ejected. One endpoint always can. The default is 10, or 50 with --zone-routing. Set 100 if one zone can have more than half of the pods.
                       type: integer
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
@@ -1940,7 +1940,7 @@ spec:
                             description: Name of the header. It has the same limits as a name in set.
                             type: string
                           secretRef:
-                            description: Secret with the header's whole value under the key header-value. If that is missing, the routes that need it respond with 503.
+                            description: Secret with the header's whole value under the key header-value. If that is missing, the routes that need it respond with 503. The value is one line of literal text. Surrounding white space is removed.
                             properties:
                               name:
                                 description: Name of an Opaque Secret in the policy's namespace.
@@ -1963,7 +1963,7 @@ spec:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 response:
-                  description: Responds without a backend, after the guards. Of the other traffic settings, only cors, responseHeaders and errorPages apply, and so does a route's own CORS setting. The response does not replace ACME challenges or Chancery's probes.
+                  description: Responds without a backend, after the guards. Of the other traffic settings, only cors, responseHeaders and errorPages apply, and so does a route's own CORS setting. The response does not replace ACME challenges or Chancery's probes. globalRateLimit does not count its requests.
                   properties:
                     body:
                       description: Literal text of up to 4096 bytes. The default is an empty body.
@@ -2074,7 +2074,7 @@ spec:
                   description: Keeps a session on one endpoint. Set exactly one of cookie and header.
                   properties:
                     cookie:
-                      description: Name of the cookie that Envoy sets. If a namespace's routes on a host have different backends, the route that is matched last keeps this name, and the others get a suffix. The weighted backends of one rule count as one.
+                      description: Name of the cookie that Envoy sets. If a namespace's routes on a host have different backends, the route that is matched last keeps this name, and the others get a suffix. The weighted backends of one rule count as one. If several namespaces share a host, their RoutePolicies must choose different names.
                       type: string
                     drain:
                       description: Keeps the sessions of a terminating pod on that pod while it serves. New sessions go to ready pods. Set it on all routes that share the cookie.
@@ -2202,7 +2202,7 @@ spec:
                   description: Request and idle timeouts.
                   properties:
                     idle:
-                      description: Time that a request or TCP connection may carry no data, as a duration such as 30s. 0s disables it. The default is 5m, or 1h for TCP. A request timeout above 5m raises that default, and one of 0s removes it.
+                      description: Time that a request or TCP connection may carry no data, as a duration such as 30s. 0s disables it. The default is 5m, or 1h for TCP. A request timeout above 5m raises that default, and one of 0s removes it. Without a request timeout, it also ends the copy for a mirror, after 5m if it is unset or 0s.
                       type: string
                     request:
                       description: Time for the whole response, as a duration such as 30s. 0s disables it. The default is that of the route's API, or of the Module resource.
@@ -2210,7 +2210,7 @@ spec:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 upgrades:
-                  description: 'Further protocol upgrades to allow, such as websocket or spdy/3.1. CONNECT and upgrades to HTTP/2 or TLS are invalid, because the requests in such a tunnel would skip the guards of other routes. Envoy serves a request with Upgrade: TLS/1.2 as plain HTTP.'
+                  description: 'Further protocol upgrades to allow, such as websocket or spdy/3.1. CONNECT and upgrades to HTTP/2 or TLS are invalid, because the requests in such a tunnel would skip the guards of other routes. Envoy serves a request with Upgrade: TLS/1.2 as plain HTTP. A WebSocket request gets 403 from a route without a backend, such as a redirect or a route that fails closed.'
                   items:
                     type: string
                   type: array
@@ -2419,7 +2419,7 @@ spec:
               type: array
               items: {type: string}
             inherited:
-              description: Up to 50 distinct guards and settings that the platform gives to the tenant's routes.
+              description: Up to 50 distinct guards and settings that the platform gives to the tenant's routes. It omits mutations, most settings of routes that fail closed, and the settings of listeners, including an AuthService and the Module resource's ip_allow.
               type: array
               items:
                 type: object
