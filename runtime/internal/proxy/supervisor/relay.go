@@ -9,6 +9,8 @@ import (
 	"os"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -22,6 +24,11 @@ const (
 func (s *Supervisor) openStdout() (closeStdout func(), err error) {
 	o := s.options
 	file, isFile := o.Stdout.(*os.File)
+	if isFile {
+		if err := appendAlways(file); err != nil {
+			o.Log.Warn("other output can overwrite the access log; redirect it with >>", "error", err)
+		}
+	}
 	if !isFile || canReopen(file) {
 		// Package exec gives the child a pipe for a writer that is not a file.
 		s.stdout = o.Stdout
@@ -48,6 +55,21 @@ func (s *Supervisor) openStdout() (closeStdout func(), err error) {
 		case <-time.After(relayFlushTimeout):
 		}
 	}, nil
+}
+
+// appendAlways makes the process write at the end of a regular file. Envoy opens the file again and appends, so after
+// `chancery serve >log 2>&1`, Chancery's own log would otherwise overwrite the access log from its older offset.
+func appendAlways(file *os.File) error {
+	info, err := file.Stat()
+	if err != nil || !info.Mode().IsRegular() {
+		return nil // A closed output has nothing to overwrite either.
+	}
+	flags, err := unix.FcntlInt(file.Fd(), unix.F_GETFL, 0)
+	if err != nil {
+		return err
+	}
+	_, err = unix.FcntlInt(file.Fd(), unix.F_SETFL, flags|unix.O_APPEND)
+	return err
 }
 
 // canReopen reports whether Envoy can open the file by name, as it opens /dev/fd/1 for the access log. That fails for a socket, such

@@ -65,6 +65,22 @@ func TestChildInheritsAFile(t *testing.T) {
 	testenv.Same(t, "the child has the file", strings.Contains(own.String(), "msg=file"), true)
 }
 
+func TestOwnOutputDoesNotOverwriteTheAccessLog(t *testing.T) {
+	file, err := os.Create(filepath.Join(t.TempDir(), "gateway.log")) // as the shell does for ">"
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	var own log
+	run(t, New(Options{Path: script(t, logsByName), Dir: t.TempDir(), Stdout: file, Log: own.logger()}))
+	testenv.Eventually(t, "the child has written", func() bool { return strings.Contains(own.String(), "msg=done") })
+	_, err = file.WriteString("own line\n")
+	testenv.Same(t, "error of the write", err, nil)
+	got, err := os.ReadFile(file.Name())
+	testenv.Same(t, "error", err, nil)
+	testenv.Same(t, "output", string(got), "request\nown line\n")
+}
+
 // recordedWrites fails its first write.
 type recordedWrites []string
 
