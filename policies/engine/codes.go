@@ -82,7 +82,7 @@ var (
 			"policy fails closed unless onFailure is open. Each millisecond of the deadline allows 4,000 steps, so the default of 100ms "+
 			"allows 400,000. A step is one Rego expression, or 64 bytes of string processing. The estimated cost of built-in functions "+
 			"may be 50 times the limit of steps, and at least 20 million steps.",
-		"Make the rule cheaper.")
+		"Make the rule cheaper, or raise the deadline of a platform's Policy.")
 	CodeFailed = snapshot.Denied.Code("CH-POLICY-045", "Policy evaluation failed",
 		"A built-in function failed, or complete rules conflict. The policy fails closed unless onFailure is open.", "Correct the rule at the reported position.")
 	CodeCaps = snapshot.Denied.Code("CH-POLICY-046", "Too many policy results",
