@@ -133,11 +133,13 @@ func (c *Compiler) emit(x *compilation) {
 	if x.reads(ir.TypeRouteConfig) {
 		c.layout.Reset()
 		x.report(c.copies.Check(x.Program))
+		x.Intermediate.Arranged = x.Program
 		x.output = c.emitter.Emit(x.Program)
 		x.Intermediate.Degraded = c.emitter.Degraded(x.Program)
 		return
 	}
 	arranged := c.arrange(x)
+	x.Intermediate.Arranged = arranged
 	x.output = c.emitter.Emit(arranged)
 	d := c.emitter.Degraded(arranged)
 	d.Closed, d.Omitted = c.layout.SourceRoutes(x.Program, d.Closed), c.layout.SourceRoutes(x.Program, d.Omitted)

@@ -26,6 +26,18 @@ func (r *Route) Because(reason Reason) *Route {
 	return r
 }
 
+// Causes returns the objects because of which the route exists. A response that the gateway adds for other routes has no origins,
+// so it has those of these routes.
+func (r *Route) Causes() []Origin {
+	switch {
+	case len(r.Origins) > 0 || r.Direct == nil:
+		return r.Origins
+	case r.Direct.Replaces != nil:
+		return r.Direct.Replaces.Origins
+	}
+	return r.Direct.Protects
+}
+
 // RestoreReason copies the fields of a direct response that JSON omits, such as Reason, from original. It does so only if both
 // routes respond with the same status and body.
 func (r *Route) RestoreReason(original *Route) {

@@ -214,6 +214,8 @@ type DirectResponse struct {
 	// response has a route of its own.
 	Reason   Reason `json:"-"`
 	Replaces *Route `json:"-"`
+	// Protects are the objects whose guarded or closed requests the response rejects in other spellings. See AmbiguousRouteName.
+	Protects []Origin `json:"-"`
 	// Intended is the route with its backends and its known guards, if an unusable policy has closed it.
 	Intended *Route `json:"-"`
 	// FromPolicy marks the response of a RoutePolicy. Its route is not closed, whatever the status.

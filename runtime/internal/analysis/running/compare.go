@@ -3,6 +3,7 @@ package running
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -158,21 +159,21 @@ func (c *comparer) compareTables(listener *owner, a, b *table) {
 		return
 	}
 	c.seenTables[[2]*table{a, b}] = true
-	before := cmp.Or(a, &table{}).hosts
-	after := cmp.Or(b, &table{}).hosts
-	for _, domain := range keysOf(before, after) {
-		pair := [2]*host{before[domain], after[domain]}
+	before := cmp.Or(a, &table{})
+	after := cmp.Or(b, &table{})
+	for _, domain := range keysOf(before.hosts, after.hosts) {
+		pair := [2]*host{before.hosts[domain], after.hosts[domain]}
 		if !c.seenHosts[pair] {
 			c.seenHosts[pair] = true
-			c.compareHosts(listener, domain, pair[0], pair[1])
+			c.compareHosts(listener, site{after.name, domain}, before.hostFor(domain), after.hostFor(domain))
 		}
 	}
 }
 
-func (c *comparer) compareHosts(listener *owner, domain string, a, b *host) {
+func (c *comparer) compareHosts(listener *owner, at site, a, b *host) {
 	before := cmp.Or(a, &host{}).routes
 	after := cmp.Or(b, &host{}).routes
-	ofHost := []difference{presence("virtualHosts["+domain+"]", a == nil)}
+	ofHost := []difference{presence("virtualHosts["+at.domain+"]", a == nil)}
 	if a != nil && b != nil {
 		ofHost = c.ofValues(atHost, a.body, b.body)
 	}
@@ -182,10 +183,14 @@ func (c *comparer) compareHosts(listener *owner, domain string, a, b *host) {
 	partners := pairRoutes(before, after)
 	isPaired := make([]bool, len(before))
 	latest := -1
+	var byName map[string][]*route // Most hosts have no new route.
 	for j, next := range after {
 		i, hasPartner := partners[j]
 		if !hasPartner {
-			c.add(c.routeOwner(domain, next.name), difference{actionField, noRoute, actionOf(next)})
+			if byName == nil {
+				byName = routesByName(before)
+			}
+			c.addNewRoute(c.routeOwner(at, next.name, next.nth), next, byName[next.name])
 			continue
 		}
 		isPaired[i] = true
@@ -195,14 +200,52 @@ func (c *comparer) compareHosts(listener *owner, domain string, a, b *host) {
 		}
 		latest = max(latest, i)
 		if len(found) > 0 {
-			c.add(c.routeOwner(domain, next.name), found...)
+			c.add(c.routeOwner(at, next.name, next.nth), labelled(next, found...)...)
 		}
 	}
 	for i, old := range before {
 		if !isPaired[i] {
-			c.add(c.routeOwner(domain, old.name), difference{actionField, actionOf(old), noRoute})
+			c.add(c.removedOwner(at, old.name), labelled(old, difference{actionField, actionOf(old), unset})...)
 		}
 	}
+}
+
+func routesByName(routes []*route) map[string][]*route {
+	byName := map[string][]*route{}
+	for _, r := range routes {
+		byName[r.name] = append(byName[r.name], r)
+	}
+	return byName
+}
+
+// addNewRoute records a route without a partner. The compiler can precede a rule with a narrower copy, as it does to give /admin/a.js
+// of .*\.js the guard of /admin. Such a copy is compared with the old route of its rule, which is among the namesakes.
+func (c *comparer) addNewRoute(o *owner, next *route, namesakes []*route) {
+	if i := slices.IndexFunc(namesakes, next.isPartOf); i >= 0 && next.name != ir.AmbiguousRouteName {
+		whole := *namesakes[i]
+		whole.body = maps.Clone(whole.body)
+		whole.body["match"] = next.body["match"]
+		if found := c.ofRoutes(&whole, next); len(found) > 0 {
+			o.isPart = true
+			c.add(o, found...)
+			return
+		}
+	}
+	c.add(o, labelled(next, difference{actionField, unset, actionOf(next)})...)
+}
+
+// labelled renames the differences of a rejection of other spellings. They would read as changes of the protected route itself.
+func labelled(r *route, differences ...difference) []difference {
+	if r.name != ir.AmbiguousRouteName {
+		return differences
+	}
+	for i, d := range differences {
+		differences[i].field = r.name
+		if d.field != actionField {
+			differences[i].field += "." + strings.TrimPrefix(d.field, ".")
+		}
+	}
+	return differences
 }
 
 // pairRoutes returns the index in before for each index in after that has a partner. It pairs by match and name, then by match, and then by name.
@@ -238,10 +281,8 @@ func pairRoutes(before, after []*route) map[int]int {
 	return partners
 }
 
-const (
-	actionField = "action"
-	noRoute     = "(no route)"
-)
+// actionField is unset on the side that lacks the route. Another route may serve its requests there.
+const actionField = "action"
 
 func actionOf(r *route) string {
 	backend, _ := valueAt(r.body, "route", "cluster").(*cluster)

@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 )
 
 // offlineSite is never served.
@@ -25,8 +27,8 @@ func TestEachEditNamesItsFieldAndOnlyItsObjects(t *testing.T) {
 		{"timeout", "plain", backend, backend + ", timeouts: {request: 7s}", []string{"route.timeout: 0s -> 7s: HTTPRoute/shop/plain"}},
 		{"backend", "plain", "name: web", "name: other", []string{"route.cluster: web.shop:80 -> other.shop:80: HTTPRoute/shop/plain"}},
 		{"path", "plain", "/plain", "/moved", []string{"match.pathSeparatedPrefix: /plain -> /moved: HTTPRoute/shop/plain"}},
-		{"added route", "fresh", "", route("shop", "fresh"), []string{"action: (no route) -> forwards: HTTPRoute/shop/fresh"}},
-		{"removed route", "plain", "", "", []string{"action: forwards -> (no route): route shop/plain-0-0"}},
+		{"added route", "fresh", "", route("shop", "fresh"), []string{"action: (unset) -> forwards: HTTPRoute/shop/fresh"}},
+		{"removed route", "plain", "", "", []string{"action: forwards -> (unset): route shop/plain-0-0"}},
 		{"cluster", "pooled", "100", "50", []string{"route.cluster.circuitBreakers.thresholds[0].maxRequests: 100 -> 50: HTTPRoute/shop/pooled"}},
 		{"one of two long address lists", "office", "192.0.2.4/", "192.0.2.5/", []string{"chancery.ranges: (hidden) -> (hidden): HTTPRoute/shop/office"}},
 		{"one of two rate limits", "slow", "requests: 10", "requests: 20", []string{
@@ -38,7 +40,7 @@ func TestEachEditNamesItsFieldAndOnlyItsObjects(t *testing.T) {
 		{"log level", "plain", "", routeWith("shop", "plain", "accessLog: {level: 'Off'}"), []string{"metadata[chancery.log]: (unset) -> (hidden): HTTPRoute/shop/plain"}},
 		{"missing Secret", "basic", "name: users", "name: absent", []string{
 			"action: forwards -> responds with 503: HTTPRoute/shop/basic",
-			"action: redirects -> (no route): HTTPRoute/shop/basic",
+			"action: redirects -> (unset): HTTPRoute/shop/basic",
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -107,11 +109,11 @@ func TestTextGroupsEqualChangesAndNamesErrors(t *testing.T) {
 	code, out, _ := run(t, compile(t, s.file(t)), "diff", "--running", "-", next.file(t))
 	testenv.Same(t, "exit code", code, 1)
 	testenv.Same(t, "output", out, `This version changes 5 routes of 2 teams.
-  ~ forwards -> responds with 503    HTTPRoute/shop/basic
+  ~ forwards -> responds with 503                  HTTPRoute/shop/basic
       error in RoutePolicy/shop/basic: the Secret shop/absent was not found
-  ~ redirects -> (no route)          HTTPRoute/shop/basic
+  ~ removed route: redirects, for some requests    HTTPRoute/shop/basic
       error in RoutePolicy/shop/basic: the Secret shop/absent was not found
-  ~ route.timeout: 0s -> 7s          HTTPRoute/default/token, HTTPRoute/shop/office, HTTPRoute/shop/plain and 1 more
+  ~ route.timeout: 0s -> 7s                        HTTPRoute/default/token, HTTPRoute/shop/office, HTTPRoute/shop/plain and 1 more
 Not compared: Secrets, fetched keys, discovered URLs, endpoints, the bootstrap, and Envoy itself.
 `)
 }
@@ -158,7 +160,79 @@ func TestAnotherRouteDoesNotChangeItsNeighbors(t *testing.T) {
 	for _, name := range []string{"c", "d", "e"} {
 		s[name] = routeWith("shop", name, "retry: {attempts: 4, conditions: [5xx]}")
 	}
-	testenv.EqualLines(t, linesOf(diff(t, old, s.file(t))), "action: (no route) -> forwards: HTTPRoute/shop/c, HTTPRoute/shop/d, HTTPRoute/shop/e")
+	testenv.EqualLines(t, linesOf(diff(t, old, s.file(t))), "action: (unset) -> forwards: HTTPRoute/shop/c, HTTPRoute/shop/d, HTTPRoute/shop/e")
+}
+
+// Each route that the compiler adds for a guard takes requests that an old route served.
+func TestRoutesAddedForAGuardNameTheirObjects(t *testing.T) {
+	t.Parallel()
+	frame, _, _ := strings.Cut(offlineSite(t)["frame"], "---\napiVersion: gateway.networking.k8s.io/v1\nkind: HTTPRoute")
+	const guard = "ipAllow: [192.0.2.0/24]"
+	const guarded = "chancery.addresses (ipAllow, ipDeny): (unset) -> RBACPerRoute"
+	const rejected = "chancery/ambiguous-request (other spellings of a guarded request): (unset) -> responds with 403"
+	wide := strings.Replace(route("shop", "wide"), "value: /wide", "value: /", 1)
+	for _, c := range []struct {
+		name, other string
+		want        []string
+	}{
+		{"regular expression", strings.Replace(route("shop", "js"), "value: /js", `type: RegularExpression, value: '.*\.js'`, 1),
+			[]string{guarded + " HTTPRoute/shop/admin", guarded + ", for some requests HTTPRoute/shop/js"}},
+		{"wider rule, and a guard that stays", wide + "\n---\n" + routeWith("shop", "aaaaaaaa", guard) + "\n---\n" + routeWith("shop", "z", guard),
+			[]string{guarded + " HTTPRoute/shop/admin", rejected + " HTTPRoute/shop/admin"}},
+		{"route for all hosts", strings.Replace(wide, "hostnames: [shop.example.com],", "", 1),
+			[]string{guarded + " HTTPRoute/shop/admin", rejected + " HTTPRoute/shop/admin"}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			s := site{"frame": frame, "admin": route("shop", "admin"), "other": c.other}
+			old := compile(t, s.file(t))
+			s["admin"] = routeWith("shop", "admin", guard)
+			_, out, _ := run(t, old, "diff", "--running", "-", s.file(t))
+			var got []string
+			for line := range strings.Lines(out) {
+				if change, isChange := strings.CutPrefix(line, "  ~ "); isChange {
+					got = append(got, strings.Join(strings.Fields(change), " "))
+				}
+			}
+			testenv.EqualLines(t, got, c.want...)
+		})
+	}
+}
+
+// The rejections add the domains "a.test:*" and "a.test." to those of the Mappings.
+func TestRejectionsOfOtherHostSpellingsAddNoOtherRoute(t *testing.T) {
+	t.Parallel()
+	s := site{
+		"listener": objecttest.Manifest("Listener", "default/l", "port: 8080, protocol: HTTP, securityModel: INSECURE, hostBinding: {namespace: {from: ALL}}"),
+		"host":     objecttest.Manifest("Host", "default/h", "hostname: '*', requestPolicy: {insecure: {action: Route}}"),
+		"admin":    objecttest.Manifest("Mapping", "default/admin", "hostname: a.test, prefix: /admin/, rewrite: '', service: web"),
+		"wide":     objecttest.Manifest("Mapping", "default/wide", "hostname: a.test, prefix: /, service: web"),
+	}
+	old := compile(t, s.file(t))
+	s["guard"] = objecttest.Manifest("RoutePolicy", "default/p", "targetRefs: [{group: getambassador.io, kind: Mapping, name: admin}], ipAllow: [192.0.2.0/24]")
+	isAboutRoutes := func(line string) bool {
+		return strings.HasPrefix(line, "action") || strings.HasPrefix(line, "chancery/")
+	}
+	lines := slices.DeleteFunc(linesOf(diff(t, old, s.file(t))), func(line string) bool { return !isAboutRoutes(line) })
+	testenv.EqualLines(t, lines, "chancery/ambiguous-request: (unset) -> responds with 403: Mapping/default/admin")
+}
+
+func TestDefaultListenersAndUnservedIngressesHaveTheUsersNames(t *testing.T) {
+	t.Parallel()
+	s := site{
+		"class": "{apiVersion: networking.k8s.io/v1, kind: IngressClass, metadata: {name: ours}, spec: {controller: chancery.dev/ingress-controller}}",
+	}
+	for _, name := range []string{"kept", "other", "dropped"} {
+		s[name] = fmt.Sprintf(`{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: %[1]s, namespace: shop}, spec: {ingressClassName: ours,
+ rules: [{host: a.test, http: {paths: [{path: /%[1]s, pathType: Exact, backend: {service: {name: web, port: {number: 80}}}}]}}]}}`, name)
+	}
+	old := compile(t, "--default-listeners", s.file(t))
+	s = s.edited(t, "dropped", "ours", "theirs")
+	s["defaults"] = `{apiVersion: v1, kind: ConfigMap, metadata: {name: chancery-defaults, namespace: default}, data: {client.yaml: "mergeSlashes: true"}}`
+	testenv.EqualLines(t, linesOf(diff(t, old, "--default-listeners", s.file(t))),
+		"action: forwards -> (unset): Ingress/shop/dropped",
+		"mergeSlashes: (unset) -> true: listener default/default:http, listener default/default:https",
+		"drains default/default:http", "drains default/default:https")
 }
 
 // Unlike compile, diff reads files as a preview, which must assume nothing here.

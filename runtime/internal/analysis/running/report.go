@@ -14,6 +14,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // Report is the result of a comparison. It has no value that can be a credential.
@@ -34,9 +35,11 @@ type Report struct {
 type Change struct {
 	Field string `json:"field"`
 	// Setting names the settings behind one of Chancery's own filters or metadata.
-	Setting string   `json:"setting,omitempty"`
-	Before  string   `json:"before"`
-	After   string   `json:"after"`
+	Setting string `json:"setting,omitempty"`
+	Before  string `json:"before"`
+	After   string `json:"after"`
+	// Partial means that only some of a route's requests are affected.
+	Partial bool     `json:"partial,omitempty"`
 	Objects []string `json:"objects"`
 	Teams   []string `json:"teams,omitempty"`
 	// Errors are those of the objects and their policies. A gateway may still serve a previous version of such an object.
@@ -69,6 +72,9 @@ const stepGuards = "apiKey, basicAuth, externalAuth, authorization"
 
 // settingBehind looks up the start of a field such as "chancery.slot/jwt.providers" or "metadata[chancery.log]".
 func settingBehind(field string) string {
+	if strings.HasPrefix(field, ir.AmbiguousRouteName) {
+		return "other spellings of a guarded request"
+	}
 	name, isOwn := strings.CutPrefix(strings.TrimPrefix(field, "metadata["), chanceryPrefix)
 	if !isOwn {
 		return ""
@@ -82,14 +88,18 @@ func settingBehind(field string) string {
 // findings groups equal differences.
 type findings struct {
 	ownerIndex
-	result *translators.Result
 	tenant func(namespace string) string
 	// errors has the first error of each object.
 	errors  map[snapshot.Ref]string
-	groups  map[difference]*group
+	groups  map[groupKey]*group
 	drained []Drain
 	// routes and listeners identify the owners that change.
 	routes, listeners textSet
+}
+
+type groupKey struct {
+	difference
+	isPart bool
 }
 
 type group struct{ objects, teams, errors textSet }
@@ -105,8 +115,8 @@ func (s textSet) sorted() []string {
 
 func newFindings(r *translators.Result, tenant func(string) string) *findings {
 	f := &findings{
-		ownerIndex: ownerIndex{program: r.Program}, result: r, tenant: tenant,
-		errors: map[snapshot.Ref]string{}, groups: map[difference]*group{}, drained: []Drain{}, routes: textSet{}, listeners: textSet{},
+		ownerIndex: ownerIndex{result: r}, tenant: tenant,
+		errors: map[snapshot.Ref]string{}, groups: map[groupKey]*group{}, drained: []Drain{}, routes: textSet{}, listeners: textSet{},
 	}
 	for _, d := range r.Diagnostics {
 		if d.Severity == snapshot.Error && f.errors[d.Object] == "" {
@@ -118,12 +128,20 @@ func newFindings(r *translators.Result, tenant func(string) string) *findings {
 
 func (f *findings) objectsOf(o *owner) (names []string) {
 	for _, ref := range routetable.WrittenOrigins(f.result.Snapshot, o.origins) {
-		names = append(names, ref.String())
+		if !f.isSynthesized(ref) {
+			names = append(names, ref.String())
+		}
 	}
 	if names == nil {
 		return []string{o.name}
 	}
 	return names
+}
+
+// isSynthesized reports whether an origin is one of the defaults for which no object exists, such as a default listener.
+func (f *findings) isSynthesized(ref snapshot.Ref) bool {
+	isIn := func(s *snapshot.Snapshot) bool { return s.Get(ref.GroupKind(), ref.Namespace, ref.Name) != nil }
+	return ref.Group == snapshot.EmissaryGroup && !isIn(f.result.Snapshot) && !isIn(f.result.Admitted)
 }
 
 func (f *findings) add(o *owner, differences ...difference) {
@@ -141,10 +159,11 @@ func (f *findings) add(o *owner, differences ...difference) {
 	}
 	for _, d := range differences {
 		d.field = strings.TrimPrefix(d.field, ".")
-		g := f.groups[d]
+		key := groupKey{d, o.isPart}
+		g := f.groups[key]
 		if g == nil {
 			g = &group{textSet{}, textSet{}, textSet{}}
-			f.groups[d] = g
+			f.groups[key] = g
 		}
 		for _, name := range objects {
 			g.objects[name] = true
@@ -170,7 +189,7 @@ func (f *findings) report(sides ...*Config) *Report {
 	for d, g := range f.groups {
 		maps.Copy(teams, g.teams)
 		r.Changes = append(r.Changes, Change{
-			Field: d.field, Setting: settingBehind(d.field), Before: d.before, After: d.after,
+			Field: d.field, Setting: settingBehind(d.field), Before: d.before, After: d.after, Partial: d.isPart,
 			Objects: g.objects.sorted(), Teams: g.teams.sorted(), Errors: g.errors.sorted(),
 		})
 	}
@@ -188,9 +207,9 @@ func (f *findings) report(sides ...*Config) *Report {
 
 func (c Change) sortKey() []string {
 	if c.Field == actionField {
-		return []string{"", c.Before, c.After}
+		return []string{"", c.Before, c.After, c.scope()}
 	}
-	return []string{c.Field, c.Before, c.After}
+	return []string{c.Field, c.Before, c.After, c.scope()}
 }
 
 // Headline has no text from the input.
@@ -260,12 +279,25 @@ func (r *Report) Details() string {
 	return b.String()
 }
 
-func (c Change) text() string {
+func (c Change) text() string { return c.values() + c.scope() }
+
+func (c Change) scope() string {
+	if c.Partial {
+		return ", for some requests"
+	}
+	return ""
+}
+
+func (c Change) values() string {
 	field := c.Field
 	if c.Setting != "" {
 		field += " (" + c.Setting + ")"
 	}
 	switch {
+	case c.Field == actionField && c.Before == unset:
+		return "new route: " + c.After
+	case c.Field == actionField && c.After == unset:
+		return "removed route: " + c.Before
 	case c.Field == actionField:
 		return c.Before + " -> " + c.After
 	case c.Before == c.After && (c.After == matchtext.HiddenValue || c.After == isSet):

@@ -2,6 +2,7 @@ package running
 
 import (
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -13,6 +14,7 @@ const chanceryPrefix = "chancery."
 
 // table is a route configuration.
 type table struct {
+	name string
 	// body lacks the virtual hosts and the settings of filters.
 	body  object
 	hosts map[string]*host
@@ -30,6 +32,8 @@ type host struct {
 
 type route struct {
 	name string
+	// nth is the number of earlier routes in the virtual host that have the same name.
+	nth int
 	// body lacks the settings of filters.
 	body     object
 	settings settings
@@ -47,7 +51,7 @@ func (c *Config) tableNamed(name string, slots map[string]string) *table {
 		return c.tables[id]
 	}
 	resource := c.resource(ir.TypeRouteConfig, name)
-	t := &table{body: without(resource, "virtualHosts", "typedPerFilterConfig"), hosts: map[string]*host{}}
+	t := &table{name: name, body: without(resource, "virtualHosts", "typedPerFilterConfig"), hosts: map[string]*host{}}
 	c.tables[id] = t
 	g, shared := c.newGuards(objectAt(resource, "typedPerFilterConfig"), slots)
 	top := g.inherit(nil, shared)
@@ -60,14 +64,60 @@ func (c *Config) tableNamed(name string, slots map[string]string) *table {
 	return t
 }
 
+// hostFor returns the routes that can serve a domain, or nil. The domains "a.test." and "a.test:*" can get a virtual host only to
+// reject the paths that are guarded on "a.test". Without it, the routes for all hosts serve them.
+func (t *table) hostFor(domain string) *host {
+	name, isForPorts := strings.CutSuffix(domain, ":*")
+	isOtherSpelling := strings.HasSuffix(name, ".") || (isForPorts && t.hosts[name] != nil)
+	own := t.hosts[domain]
+	switch {
+	case own != nil && isForPorts:
+		return own.without(func(condition any) bool { return textAt(condition, "stringMatch", "exact") == name })
+	case own == nil && isOtherSpelling && t.hosts["*"] != nil:
+		return t.hosts["*"].without(func(any) bool { return true })
+	}
+	return own
+}
+
+// without returns a copy that lacks the routes which require a Host header with a selected condition.
+func (h *host) without(isSelected func(condition any) bool) *host {
+	excludes := func(header any) bool {
+		return textAt(header, "name") == ir.HostHeader && valueAt(header, "invertMatch") == nil && isSelected(header)
+	}
+	routes := slices.DeleteFunc(slices.Clone(h.routes), func(r *route) bool {
+		return slices.ContainsFunc(listAt(r.body, "match", "headers"), excludes)
+	})
+	return &host{body: h.body, routes: routes}
+}
+
+// isPartOf reports whether the route has the path and all conditions of another.
+func (r *route) isPartOf(whole *route) bool {
+	own := objectAt(r.body, "match")
+	for key, value := range objectAt(whole.body, "match") {
+		conditions := listAt(value)
+		if conditions == nil && !reflect.DeepEqual(value, own[key]) {
+			return false
+		}
+		for _, condition := range conditions {
+			if !slices.ContainsFunc(listAt(own, key), func(other any) bool { return reflect.DeepEqual(condition, other) }) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
 // hoistedHeaders are lists that the compiler moves to a virtual host if all its backend routes agree, like the retry policy.
 var hoistedHeaders = []string{"requestHeadersToAdd", "requestHeadersToRemove"}
 
 func newHost(value object, top settings, g *guards) *host {
 	h := &host{body: without(value, slices.Concat(hoistedHeaders, []string{"name", "domains", "routes", "typedPerFilterConfig", "retryPolicy"})...)}
 	inherited := g.inherit(top, objectAt(value, "typedPerFilterConfig"))
+	seen := map[string]int{}
 	for _, element := range listAt(value, "routes") {
 		r := &route{name: textAt(element, "name"), body: without(objectAt(element), "typedPerFilterConfig")}
+		r.nth = seen[r.name]
+		seen[r.name]++
 		r.inheritForwarding(value)
 		r.settings = g.inherit(inherited, objectAt(element, "typedPerFilterConfig"))
 		g.resolveMarks(r)

@@ -26,7 +26,7 @@ func TestSpellingsOfAPath(t *testing.T) {
 		{ir.Match{PathKind: ir.PathRegex, Path: `/u/[^/]+/keys`}, "//u/7//keys /u%2F7/keys;x", "/u/7/8/keys /u/7/key"},
 		{ir.Match{PathKind: ir.PathRegex, Path: `\/a|/b`}, "//a //b /a;x", "//c /ab"},
 	} {
-		r := ambiguousRoute(c.match, 1000, false)
+		r := ambiguousRoute(&ir.Route{Match: c.match}, 1000, false)
 		if r == nil || r.Direct.Status != 403 || r.Match.PathKind != ir.PathRegex {
 			t.Fatalf("%+v: got %+v", c.match, r)
 		}
@@ -49,7 +49,7 @@ func TestSpellingsOfAHost(t *testing.T) {
 		{ir.ValuePrefix, "a.test:", "a.test. a.test.:80", "a.testing"},
 		{ir.ValueSuffix, ".a.test", "b.a.test. c.b.a.test:80", "a.test ba.test"},
 	} {
-		headers := ambiguousRoute(ir.Match{PathKind: ir.PathPrefix, Path: "/", Headers: []ir.ValueMatch{{Name: ":authority", Kind: c.kind, Value: c.host}}}, 1000, false).Match.Headers
+		headers := ambiguousRoute(&ir.Route{Match: ir.Match{PathKind: ir.PathPrefix, Path: "/", Headers: []ir.ValueMatch{{Name: ":authority", Kind: c.kind, Value: c.host}}}}, 1000, false).Match.Headers
 		for want, hosts := range map[bool]string{true: c.rejected, false: c.others} {
 			for host := range strings.FieldsSeq(hosts) {
 				if matchesWhole(headers[len(headers)-1].Value, host) != want {

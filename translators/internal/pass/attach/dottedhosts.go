@@ -88,8 +88,6 @@ type hostDotter struct {
 // maxDottedRoutes limits the copies for a host whose routes do not name it. Above it, the name with a dot is rejected for all paths.
 const maxDottedRoutes = 16
 
-var rejectsAllPaths = rejectionOf(ir.Match{PathKind: ir.PathPrefix, Path: "/"})
-
 func (d *hostDotter) routesOf(v *ir.VirtualHost) (routes []*ir.Route) {
 	var named, unnamed []*ir.Route
 	for _, r := range ir.Replace(v.Routes, protectedAt) {
@@ -101,7 +99,8 @@ func (d *hostDotter) routesOf(v *ir.VirtualHost) (routes []*ir.Route) {
 			unnamed = append(unnamed, r)
 		}
 		if len(unnamed) > maxDottedRoutes {
-			named, unnamed = nil, []*ir.Route{rejectsAllPaths}
+			named = nil
+			unnamed = []*ir.Route{rejectionOf(ir.Match{PathKind: ir.PathPrefix, Path: "/"}, unnamed...)}
 			break
 		}
 	}

@@ -30,17 +30,18 @@ func (c *spellingCache) of(r *ir.Route) *rejections {
 	if c.routes.Entries[r] == nil {
 		limit := c.limit
 		c.routes.Entries[r] = &rejections{
-			ofSlashes:     sync.OnceValue(func() *ir.Route { return ambiguousRoute(r.Match, limit, false) }),
-			ofAll:         sync.OnceValue(func() *ir.Route { return ambiguousRoute(r.Match, limit, true) }),
+			ofSlashes:     sync.OnceValue(func() *ir.Route { return ambiguousRoute(r, limit, false) }),
+			ofAll:         sync.OnceValue(func() *ir.Route { return ambiguousRoute(r, limit, true) }),
 			ofDotSegments: sync.OnceValue(func() *ir.Route { return dotSegmentRoute(r, limit) }),
 		}
 	}
 	return c.routes.Entries[r]
 }
 
-// ambiguousRoute returns a route that rejects the spellings of the path and host that m matches. With all, that includes letter
+// ambiguousRoute returns a route that rejects the spellings of the path and host that r matches. With all, that includes letter
 // case, a final slash and the query. It returns nil if that needs a regular expression above the size limit.
-func ambiguousRoute(m ir.Match, limit uint32, all bool) *ir.Route {
+func ambiguousRoute(r *ir.Route, limit uint32, all bool) *ir.Route {
+	m := r.Match
 	m.Headers = slices.Clone(m.Headers)
 	if !matchesAllPaths(&m) {
 		patterns := pathPatterns(&m, limit, all)
@@ -68,12 +69,17 @@ func ambiguousRoute(m ir.Match, limit uint32, all bool) *ir.Route {
 	if all {
 		m = withQuerySpellings(m, limit)
 	}
-	return rejectionOf(m)
+	return rejectionOf(m, r)
 }
 
-func rejectionOf(m ir.Match) *ir.Route {
+// rejectionOf returns a route that rejects the requests of m. It protects the given routes, or the same objects as another rejection.
+func rejectionOf(m ir.Match, protected ...*ir.Route) *ir.Route {
 	m.Fraction = nil
-	return (&ir.Route{Name: ir.AmbiguousRouteName, Match: m, Origins: []ir.Origin{}}).Closed(http.StatusForbidden, true).Because(ir.ReasonAmbiguous)
+	rejection := (&ir.Route{Name: ir.AmbiguousRouteName, Match: m, Origins: []ir.Origin{}}).Closed(http.StatusForbidden, true)
+	for _, r := range protected {
+		rejection.Direct.Protects = append(rejection.Direct.Protects, r.Causes()...)
+	}
+	return rejection.Because(ir.ReasonAmbiguous)
 }
 
 // targetHeader is the path with its query.
@@ -186,7 +192,7 @@ func dotSegmentRoute(r *ir.Route, limit uint32) *ir.Route {
 	m.PathKind = ir.PathRegex
 	m.Path = `(?i).*` + regexp.QuoteMeta(string(end)) + `\.\.?(?:(?:[/;]|%2f|%5c).*)?`
 	m.IgnoreCase = false
-	return rejectionOf(m)
+	return rejectionOf(m, r)
 }
 
 // leavesDirectory reports whether a dot segment would lead out of the directory to which r rewrites, unlike one after "/".

@@ -168,7 +168,7 @@ func limitedTo(rejection *ir.Route, pattern string, m *ir.Match) *ir.Route {
 	if !matchesAllPaths(&rejection.Match) {
 		both.Headers = append(both.Headers, onTarget(pattern)...)
 	}
-	return rejectionOf(both)
+	return rejectionOf(both, rejection)
 }
 
 // isWeaker reports whether a route lacks the protection of route i.
