@@ -65,7 +65,7 @@ func TestDiagnosticsPageInBrowser(t *testing.T) {
 
 // startEditedDemo gives each tenant of the demo a rejected route, and the Wasm module a second version.
 func startEditedDemo(t *testing.T) *served {
-	d := startDemo(t)
+	d := startDemo(t, otherAPIs)
 	add := func(from, to string) {
 		data, err := os.ReadFile(filepath.Join("../internal/server/demo", from))
 		if err != nil {

@@ -19,12 +19,6 @@ import (
 func TestReadme(t *testing.T) {
 	testenv.Integration(t)
 	d := startDemo(t)
-	otherAPIs := &served{t: t, clear: d.ingressPort}
-	for _, path := range []string{"/albums/", "/radio/"} {
-		if _, body := otherAPIs.get("music.localhost", path); !strings.HasPrefix(body, "music got GET "+path) {
-			t.Errorf("%s returns %q", path, body)
-		}
-	}
 	// Without a path, the demo writes the quickstart there itself, but with fixed ports.
 	if err := os.CopyFS(filepath.Join(d.tourDir, "quickstart"), os.DirFS(d.dir)); err != nil {
 		t.Fatal(err)
@@ -42,11 +36,14 @@ func TestReadme(t *testing.T) {
 // runningDemo is the demo on free ports.
 type runningDemo struct {
 	*served
-	ingressPort int
-	tourDir     string
+	tourDir string
 }
 
-func startDemo(t *testing.T) runningDemo {
+// otherAPIs adds an Ingress and a Mapping to the demo, with a port for them.
+const otherAPIs = "../internal/server/demo/testdata/other-apis.yaml"
+
+// startDemo serves the files in addition to those of the demo.
+func startDemo(t *testing.T, files ...string) runningDemo {
 	envoy := testenv.Envoy(t)
 	quiet(t)
 	t.Setenv("CHANCERY_STATE_DIR", "") // The demo then keeps its state where the commands in its directory look for it.
@@ -59,17 +56,16 @@ func startDemo(t *testing.T) runningDemo {
 		demo.Backends[i].Port = ports[6+i]
 		moved = append(moved, strconv.Itoa(b.Port), strconv.Itoa(ports[6+i]))
 	}
-	const quickstart = "../../testdata/quickstart/"
-	entries, err := os.ReadDir(quickstart)
+	quickstart, err := filepath.Glob("../../testdata/quickstart/*")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, e := range entries {
-		data, err := os.ReadFile(quickstart + e.Name())
+	for _, file := range append(quickstart, files...) {
+		data, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.write(e.Name(), strings.NewReplacer(moved...).Replace(string(data)))
+		s.write(filepath.Base(file), strings.NewReplacer(moved...).Replace(string(data)))
 	}
 	var out text
 	s.process = gatewaytest.Run(t, Run, []string{"demo", "--tour", s.dir, "--envoy", envoy, "--health-port", strconv.Itoa(ports[2]),
@@ -86,5 +82,5 @@ func startDemo(t *testing.T) runningDemo {
 
 	_, guide, _ := strings.Cut(out.String(), `  cd "`)
 	dir, _, _ := strings.Cut(guide, `"`)
-	return runningDemo{served: s, ingressPort: ports[5], tourDir: dir}
+	return runningDemo{served: s, tourDir: dir}
 }

@@ -95,7 +95,7 @@ type demoPage struct {
 
 func openDemoPage(t *testing.T) demoPage {
 	tab := browser.Start(t)
-	d := startDemo(t)
+	d := startDemo(t, otherAPIs)
 	p := demoPage{&pageVisitor{Tab: tab, t: t, port: d.health}, d}
 	p.resize(1280)
 	return p

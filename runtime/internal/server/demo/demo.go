@@ -19,6 +19,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 )
 
 // Backend is one service on the loopback address.
@@ -66,7 +68,7 @@ func Serve(ctx context.Context, backends []Backend, ready chan<- struct{}) error
 func handler(name string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-		fmt.Fprintf(w, "%s got %s %s for %s\n", name, r.Method, r.URL.RequestURI(), r.Host)
+		fmt.Fprintf(w, "%s got %s %s for %s\n", name, r.Method, r.URL.RequestURI(), hostname.WithoutPort(r.Host))
 	})
 }
 

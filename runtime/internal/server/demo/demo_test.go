@@ -85,7 +85,7 @@ func TestServe(t *testing.T) {
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
-	if want := fmt.Sprintf("shop got GET /a?b=c for 127.0.0.1:%d\n", port); err != nil || string(body) != want {
+	if want := "shop got GET /a?b=c for 127.0.0.1\n"; err != nil || string(body) != want {
 		t.Errorf("got %q, want %q", body, want)
 	}
 	cancel()

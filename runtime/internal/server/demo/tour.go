@@ -14,7 +14,7 @@ import (
 var tour embed.FS
 
 // WriteTour writes two tenants, a guardrail and a Wasm module to the directories manifests, policies and modules in dir, and the
-// files for TourGuide to try. The tenants use the quickstart's Gateway and Listener.
+// files for TourGuide to try. The tenants use the quickstart's Gateway.
 func WriteTour(dir string) error {
 	return fs.WalkDir(tour, "tour", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {
@@ -48,7 +48,7 @@ func TourGuide(dir string) string {
   curl http://music.localhost:8080/store/
   chancery routes --public
 
-2. Check a Rego guardrail. It denies an HTTPRoute, an Ingress and a Mapping:
+2. Check a Rego guardrail. It denies a route with a long timeout:
 
   chancery check --policies quick.rego
 

@@ -11,30 +11,6 @@ spec:
     backendRefs: [{name: store, port: 80}]
     timeouts: {request: 10s}
 ---
-# The same Service through the two other route APIs, on port 8081. The guardrail checks all three routes.
-apiVersion: networking.k8s.io/v1
-kind: Ingress
-metadata: {name: albums, namespace: music}
-spec:
-  ingressClassName: chancery
-  rules:
-  - host: music.localhost
-    http:
-      paths: [{path: /albums, pathType: Prefix, backend: {service: {name: store, port: {number: 80}}}}]
----
-# An Ingress has no field for a timeout.
-apiVersion: chancery.dev/v1alpha1
-kind: RoutePolicy
-metadata: {name: albums, namespace: music}
-spec:
-  targetRefs: [{group: networking.k8s.io, kind: Ingress, name: albums}]
-  timeouts: {request: 10s}
----
-apiVersion: getambassador.io/v3alpha1
-kind: Mapping
-metadata: {name: radio, namespace: music}
-spec: {hostname: music.localhost, prefix: /radio/, rewrite: "", service: store, timeout_ms: 10000}
----
 apiVersion: v1
 kind: Service
 metadata: {name: store, namespace: music}

@@ -26,3 +26,27 @@ spec:
   config:
     resolver: endpoint
     strip_matching_host_port: true # A Mapping would compare the port in the Host header too.
+---
+# The Service of tenant music through the two other route APIs.
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata: {name: albums, namespace: music}
+spec:
+  ingressClassName: chancery
+  rules:
+  - host: music.localhost
+    http:
+      paths: [{path: /albums, pathType: Prefix, backend: {service: {name: store, port: {number: 80}}}}]
+---
+# An Ingress has no field for a timeout.
+apiVersion: chancery.dev/v1alpha1
+kind: RoutePolicy
+metadata: {name: albums, namespace: music}
+spec:
+  targetRefs: [{group: networking.k8s.io, kind: Ingress, name: albums}]
+  timeouts: {request: 10s}
+---
+apiVersion: getambassador.io/v3alpha1
+kind: Mapping
+metadata: {name: radio, namespace: music}
+spec: {hostname: music.localhost, prefix: /radio/, rewrite: "", service: store, timeout_ms: 10000}
