@@ -34,7 +34,7 @@ func TestReferencePages(t *testing.T) {
 	quiet(t)
 	own, ownErr := deploy.OwnDefinitions()
 	emissary, readErr := os.ReadFile("../deploy/crds.yaml")
-	kinds, routePolicy, kindsErr := docgen.Kinds(own, emissary)
+	kinds, kindsErr := docgen.Kinds(own, emissary)
 	values, valuesErr := os.ReadFile("../deploy/chart/values.yaml")
 	chart, chartErr := docgen.ChartValues(string(values))
 	metricsPage, metricsErr := docgen.Metrics(gatewayMetrics().Describe, new(server.PolicyMetrics).Describe, webhook.NewMeasures(nil).Describe, wasm.Metrics{}.Describe,
@@ -50,8 +50,9 @@ func TestReferencePages(t *testing.T) {
 	for name, want := range map[string]string{
 		"cli.md":                 docgen.CLI(rootCommand(new(cli.Env))),
 		"settings.md":            docgen.Settings(),
-		"kinds.md":               kinds,
-		"route-policy-fields.md": routePolicy,
+		"kinds.md":               kinds.Own,
+		"emissary-kinds.md":      kinds.Emissary,
+		"route-policy-fields.md": kinds.RoutePolicy,
 		"chart-values.md":        chart,
 		"rego.md":                rego,
 		"alerts.md":              alerts,

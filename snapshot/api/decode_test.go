@@ -135,7 +135,7 @@ func TestDecodeErrors(t *testing.T) {
 		{"two wrong types and an unknown name", head + `{"prefix":[],"service":{},"x":1}}`, false, []string{
 			"error CH-API-004 Mapping/n/m spec.prefix: expected a string, found a list",
 			"error CH-API-004 Mapping/n/m spec.service: expected a string, found an object",
-			`warning CH-API-005 Mapping/n/m spec.x: unknown field "x"; it has no effect (docs/reference/kinds.md lists the fields)`}},
+			`warning CH-API-005 Mapping/n/m spec.x: unknown field "x"; it has no effect (docs/reference/emissary-kinds.md lists the fields)`}},
 		{"spec is a list", head + `[]}`, false, []string{"error CH-API-004 Mapping/n/m spec: expected an object, found a list"}},
 		{"port out of range of its type", `{"apiVersion":"getambassador.io/v3alpha1","kind":"Listener","metadata":{"name":"l"},"spec":{"port":3000000000,"securityModel":"XFP","hostBinding":{}}}`, false,
 			[]string{"error CH-API-004 Listener/default/l spec.port: expected an integer from -2147483648 to 2147483647, found a number: 3000000000"}},
@@ -146,7 +146,7 @@ func TestDecodeErrors(t *testing.T) {
 			`warning CH-API-005 Mapping/n/m spec.prefx: unknown field "prefx"; it has no effect (did you mean "prefix"?)`,
 			`warning CH-API-005 Mapping/n/m spec.retry_policy.retryOn: unknown field "retryOn"; it has no effect (did you mean "retry_on"?)`,
 			`warning CH-API-005 Mapping/n/m spec.timeoutMs: unknown field "timeoutMs"; it has no effect (did you mean "timeout_ms"?)`,
-			`warning CH-API-005 Mapping/n/m spec.zzz: unknown field "zzz"; it has no effect (docs/reference/kinds.md lists the fields)`}},
+			`warning CH-API-005 Mapping/n/m spec.zzz: unknown field "zzz"; it has no effect (docs/reference/emissary-kinds.md lists the fields)`}},
 		{"beside spec", `{"apiVersion":"getambassador.io/v3alpha1","kind":"Mapping","metadata":{"name":"m"},"prefix":"/","Spec":{},"spec":{"prefix":"/","service":"a"}}`, true, []string{
 			`warning CH-API-005 Mapping/default/m Spec: unknown field "Spec"; it has no effect (did you mean "spec"?)`,
 			`warning CH-API-005 Mapping/default/m prefix: unknown field "prefix"; it has no effect (did you mean "spec.prefix"?)`}},

@@ -47,7 +47,7 @@ func UnknownFieldHelp(name string, valid []string) string {
 	case suggestion != "":
 		parts = append(parts, suggestion)
 	case len(valid) > maxListedFields:
-		parts = append(parts, "docs/reference/kinds.md lists the fields")
+		parts = append(parts, "docs/reference/emissary-kinds.md lists the fields")
 	case len(valid) > 0:
 		parts = append(parts, "the fields are "+strings.Join(valid, ", "))
 	}

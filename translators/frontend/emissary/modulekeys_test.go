@@ -119,10 +119,10 @@ var moduleKeys = []struct {
 	}},
 	{"Routes", []moduleKey{
 		{"cluster_request_timeout_ms", "integer", "3000; none in Gateway API", "Request timeout. 0 disables it. It does not apply to a GRPCRoute."},
-		{"retry_policy", "object", "", "Retries, with the fields of a [Mapping's](kinds.md#mapping) `retry_policy`."},
+		{"retry_policy", "object", "", "Retries, with the fields of a [Mapping's](emissary-kinds.md#mapping) `retry_policy`."},
 		{"cors", "object", "", "CORS, with `origins`, `methods`, `headers`, `exposed_headers`, `credentials` and `max_age`."},
 		{"defaults", "object", "",
-			"Holds the [Mapping fields](kinds.md#mapping) `add_request_headers`, `add_response_headers`, `remove_request_headers`, " +
+			"Holds the [Mapping fields](emissary-kinds.md#mapping) `add_request_headers`, `add_response_headers`, `remove_request_headers`, " +
 				"`remove_response_headers` and `stats_name`, directly or below `httpmapping`. With `tls_secret_namespacing: false`, a Secret's name is " +
 				"never read as `name.namespace`."},
 		{"error_response_overrides", "list of objects", "",
@@ -135,7 +135,7 @@ var moduleKeys = []struct {
 	{"Backends", []moduleKey{
 		{"circuit_breakers", "list of objects", "",
 			"Limits for each backend: `max_connections`, `max_pending_requests`, `max_requests` and `max_retries`, by `priority`."},
-		{"load_balancer", "object", "Round robin", "Choice of an endpoint, with the fields of a [Mapping's](kinds.md#mapping) `load_balancer`."},
+		{"load_balancer", "object", "Round robin", "Choice of an endpoint, with the fields of a [Mapping's](emissary-kinds.md#mapping) `load_balancer`."},
 		{"outlier_detection", "boolean or object", "`false`",
 			"[Pauses a failing endpoint](../guides/emissary-migration.md#outlier-detection). The fields are `consecutive_5xx`, `interval_ms`, " +
 				"`base_ejection_time_ms` and `max_ejection_percent`."},

@@ -2,6 +2,7 @@ package docgen
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,55 +15,74 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api"
 )
 
-// Kinds returns the page of the kinds that Chancery reads, with the fields of the CRDs in the YAML streams.
-// RoutePolicy has its own page.
-func Kinds(streams ...[]byte) (kinds, routePolicy string, err error) {
-	p := newPage("Kinds", "Chancery provides the CRDs in the first table. Field tables describe `spec` in the newest version.\n"+
-		"Each kind of `getambassador.io` also has `ambassador_id`, which lists the installations that the object is for. Its default is `[\"default\"]`.\n"+
+// KindPages are the pages of the kinds that Chancery reads.
+type KindPages struct{ Own, RoutePolicy, Emissary string }
+
+// Kinds returns the pages for two YAML streams, which have Chancery's and Emissary's CRDs.
+func Kinds(own, emissary []byte) (KindPages, error) {
+	ownPage := newPage("Kinds", "Chancery provides the CRDs in the first table. Field tables describe `spec` in the newest version.\n"+
 		"[Wasm modules](../guides/wasm-modules.md) can add more kinds.")
-	p.table("Kind", "Group", "Versions", "Scope")
-	details, provided := &page{listed: map[string]listedField{}}, map[snapshot.GroupKind]bool{}
-	for _, stream := range streams {
-		for document := range strings.SplitSeq(string(stream), "\n---\n") {
-			var crd apiextensions.CustomResourceDefinition
-			if err := yaml.Unmarshal([]byte(document), &crd); err != nil {
-				return "", "", fmt.Errorf("decoding a CRD: %w", err)
-			}
-			schemas := map[string]*apiextensions.JSONSchemaProps{}
-			for _, v := range crd.Spec.Versions {
-				schemas[v.Name] = v.Schema.OpenAPIV3Schema
-			}
-			if len(schemas) == 0 { // a header comment
-				continue
-			}
-			kind, versions := crd.Spec.Names.Kind, slices.Sorted(maps.Keys(schemas))
-			provided[snapshot.GroupKind{Group: crd.Spec.Group, Kind: kind}] = true
-			newest, link := schemas[slices.Max(versions)], "#"+strings.ToLower(kind)
-			if kind == "RoutePolicy" {
-				routePolicy, link = routePolicyFields(newest.Properties["spec"]), "route-policy-fields.md"
-			} else {
-				details.block("## %s", strings.TrimSpace(kind+"\n\n"+prose(cmp.Or(newest.Description, newest.Properties["spec"].Description))))
-				details.table("Field", "Type", "Description")
-				details.kind = kind
-				spec := newest.Properties["spec"]
-				delete(spec.Properties, "ambassador_id") // The introduction has it.
-				details.fields("", spec)
-			}
-			p.row("["+kind+"]("+link+")", code(crd.Spec.Group), code(versions...), string(crd.Spec.Scope))
-		}
-	}
+	emissaryPage := newPage("Emissary's kinds", "Chancery provides these CRDs for a [migration from Emissary](../guides/emissary-migration.md). "+
+		"Field tables describe `spec` in the newest version.\n"+
+		"Each kind also has `ambassador_id`, which lists the installations that the object is for. Its default is `[\"default\"]`.")
+	crds := crdTables{provided: map[snapshot.GroupKind]bool{}}
+	ownFields, ownErr := crds.list(ownPage, own)
+	emissaryFields, emissaryErr := crds.list(emissaryPage, emissary)
 	others := map[string][]string{}
 	for _, k := range api.Kinds() {
-		if !provided[k] {
+		if !crds.provided[k] {
 			others[k.Group] = append(others[k.Group], k.Kind)
 		}
 	}
-	p.block("Chancery also reads these kinds. See [Gateway API](gateway-api.md), [Ingress](ingress.md) and [Emissary](../guides/emissary-migration.md) for the supported fields.")
-	p.table("Group", "Kinds")
+	ownPage.block("Chancery also reads [Emissary's kinds](emissary-kinds.md), and the following. " +
+		"See [Gateway API](gateway-api.md) and [Ingress](ingress.md) for the supported fields.")
+	ownPage.table("Group", "Kinds")
 	for _, group := range slices.Sorted(maps.Keys(others)) {
-		p.row(cmp.Or(code(group), "core"), strings.Join(others[group], ", "))
+		ownPage.row(cmp.Or(code(group), "core"), strings.Join(others[group], ", "))
 	}
-	return p.String() + details.String(), routePolicy, nil
+	pages := KindPages{Own: ownPage.String() + ownFields, RoutePolicy: crds.routePolicy, Emissary: emissaryPage.String() + emissaryFields}
+	return pages, errors.Join(ownErr, emissaryErr)
+}
+
+// crdTables collects the kinds of several pages. RoutePolicy has a page of its own.
+type crdTables struct {
+	provided    map[snapshot.GroupKind]bool
+	routePolicy string
+}
+
+// list adds a table of the CRDs in a YAML stream to a page, and returns the sections with their fields.
+func (t *crdTables) list(p *page, stream []byte) (string, error) {
+	p.table("Kind", "Group", "Versions", "Scope")
+	details := &page{listed: map[string]listedField{}}
+	for document := range strings.SplitSeq(string(stream), "\n---\n") {
+		var crd apiextensions.CustomResourceDefinition
+		if err := yaml.Unmarshal([]byte(document), &crd); err != nil {
+			return "", fmt.Errorf("decoding a CRD: %w", err)
+		}
+		schemas := map[string]*apiextensions.JSONSchemaProps{}
+		for _, v := range crd.Spec.Versions {
+			schemas[v.Name] = v.Schema.OpenAPIV3Schema
+		}
+		if len(schemas) == 0 { // a header comment
+			continue
+		}
+		kind, versions := crd.Spec.Names.Kind, slices.Sorted(maps.Keys(schemas))
+		t.provided[snapshot.GroupKind{Group: crd.Spec.Group, Kind: kind}] = true
+		newest, link := schemas[slices.Max(versions)], "#"+strings.ToLower(kind)
+		if kind == "RoutePolicy" {
+			t.routePolicy = routePolicyFields(newest.Properties["spec"])
+			link = "route-policy-fields.md"
+		} else {
+			details.block("## %s", strings.TrimSpace(kind+"\n\n"+prose(cmp.Or(newest.Description, newest.Properties["spec"].Description))))
+			details.table("Field", "Type", "Description")
+			details.kind = kind
+			spec := newest.Properties["spec"]
+			delete(spec.Properties, "ambassador_id") // The introduction has it.
+			details.fields("", spec)
+		}
+		p.row("["+kind+"]("+link+")", code(crd.Spec.Group), code(versions...), string(crd.Spec.Scope))
+	}
+	return details.String(), nil
 }
 
 var pathToAnchor = strings.NewReplacer("[]", "", ".*", "", ".", "-")
