@@ -18,7 +18,7 @@ import (
 const defaultTimeoutAnnotation = "chancery.dev/default-timeout-ms"
 
 var codeDefaultTimeout = snapshot.Notice.Code("CH-ATTACH-030", "Invalid default timeout",
-	"The annotation "+defaultTimeoutAnnotation+" is on a Mapping or is not a positive number of milliseconds, so it is ignored.", `Use a value such as "10000". On a Mapping, set spec.timeout_ms.`)
+	"The annotation "+defaultTimeoutAnnotation+" is on a Mapping or is not a positive number of milliseconds, so it is ignored.", `Use a value such as "10000". If the kind has a field for the timeout, set that instead.`)
 
 // withDefaultTimeout applies the annotation to the routes that have no request timeout of their own. If a Wasm module translated
 // the object, plain returns the front end's fragments, so that the module's timeouts count as the object's. Otherwise it is nil.

@@ -61,7 +61,7 @@ func TestAccessReport(t *testing.T) {
 		"other pending CA":                   {listener("HTTPS") + site + pending, host("corp"), host("public"), 1, "trusted CAs"},
 		"same pending CA":                    {listener("HTTPS") + site + pending, host("corp"), host("corp"), 0, "does not widen."},
 		"other backend name":                 {gatewayOf("protocol: HTTP") + service + route("HTTPRoute", ""), backendTLS("a.test"), backendTLS("b.test"), 1, "other CAs or names"},
-		"no Listener":                        {site, "", admin, 2, "no Listener and Host of the input serve it"},
+		"no Listener":                        {site, "", admin, 2, "no listener of the input serves it"},
 		"no AuthService":                     {clearText, site, open, 2, "Mapping/shop/site: it sets bypass_auth"},
 		"no Service":                         {gatewayOf("protocol: HTTP"), "", route("HTTPRoute", ""), 1, "reaches shop/web/80 "},
 		"no Service, UDP":                    {gatewayOf("protocol: UDP"), "", route("UDPRoute", ""), 1, "exposed: UDP datagram"},

@@ -23,7 +23,7 @@ func TestErrorWithoutListenersBlocksReadinessOnlyIfAPeerServes(t *testing.T) {
 	p.client.Apply(readyReplica)
 	p.client.Apply(`{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: login, namespace: default},
 		spec: {targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: web}], basicAuth: {secretRef: {name: absent}}}}`)
-	health.awaitResponse("/ambassador/v0/check_ready", 503, "nothing can be served: the input has errors and no usable Listener")
+	health.awaitResponse("/ambassador/v0/check_ready", 503, "nothing can be served: the input has errors and no usable listener")
 	p.client.Delete(readyReplica)
 	p.ready()
 }

@@ -52,6 +52,6 @@ var (
 			"so that a reference cannot block another team's edits.",
 		"Correct the reported field.")
 	codeUnattached = snapshot.Notice.Code("CH-EXTEND-009", "A route made by a Wasm module is not served",
-		"An ir/RouteFragment attaches to Listener and Host resources like a Mapping. It does not attach to a Gateway.",
-		"Add a Listener and a Host that cover the hostname, or have the module make an HTTPRoute.")
+		"An ir/RouteFragment is served on the same listeners and hosts as an Ingress. It does not attach to a Gateway.",
+		"Have the Wasm module make an HTTPRoute, or make sure that a listener for Ingresses serves the hostname.")
 )

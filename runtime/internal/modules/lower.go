@@ -318,7 +318,7 @@ func (r *run) unattached(s *snapshot.Snapshot, p *ir.Program) (found []snapshot.
 	}
 	for ref := range pending {
 		if o := s.Get(ref.GroupKind(), ref.Namespace, ref.Name); o != nil {
-			found = append(found, o.About(snapshot.Warning, codeUnattached, "", "no Host serves the routes that a Wasm module makes from this object", codeUnattached.Cure))
+			found = append(found, o.About(snapshot.Warning, codeUnattached, "", "no listener serves the routes that a Wasm module makes from this object", codeUnattached.Cure))
 		}
 	}
 	return found

@@ -429,7 +429,7 @@ func (f *gapFinder) addUnservedRoutes() {
 		case needsListener && f.isUnusedCanary(ref):
 			f.addUnserved(o, "spec.rules", "its main Ingress is not in the input", "if the main Ingress is kept elsewhere, "+withHelp)
 		case needsListener && problem.Reason == serving.NotAttached:
-			f.addUnserved(o, "", "no Listener and Host of the input serve it", "if they are kept elsewhere, pass them with --with PATH, or use --cluster")
+			f.addUnserved(o, "", "no listener of the input serves it", "if the listener or host is defined elsewhere, pass it with --with PATH, or use --cluster")
 		}
 	}
 	// The guards of Emissary's API apply to all Mappings, which stand for them if there are any.

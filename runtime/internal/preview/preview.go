@@ -268,7 +268,7 @@ var (
 			"error.",
 		"Correct the name, or pass the Service with --with, or use --cluster.")
 	codeUnserved = snapshot.Notice.Code("CH-FILE-304", "A route or guard could not be checked",
-		"The input lacks an object that decides how it is served, such as its Gateway, class, Listener or Host, or a translator is not loaded. "+
+		"The input lacks an object that decides how it is served, such as its Gateway, class, listener or host, or a translator is not loaded. "+
 			"Or another gateway serves it, and Chancery cannot do so as it is written.",
 		"Pass the missing objects with --with, or use --cluster. Load a Wasm module with --modules. Otherwise, review the edit and pass --allow-unchecked.")
 	codeNoRoutes = snapshot.Notice.Code("CH-FILE-305", "The audit evaluated no route",

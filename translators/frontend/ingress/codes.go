@@ -39,7 +39,7 @@ var (
 			"host makes that host return 503 in every Ingress of the same namespace and class. These are router.tls.options, "+
 			"auth-tls-secret, server-snippets and the restrictions of an F5 NGINX master Ingress. A value that restricts "+
 			"nothing, such as auth-type: none or an allow list with 0.0.0.0/0, causes no 503.",
-		"Enforce the restriction with a RoutePolicy, or client certificates with a Host. Then remove the annotation or list its key in chancery.dev/ignore-annotations.")
+		"Enforce the restriction with a RoutePolicy, or require client certificates on the listener. Then remove the annotation or list its key in chancery.dev/ignore-annotations.")
 	codeAnnotation = snapshot.Notice.Code("CH-INGRESS-011", "Ignored annotation of another controller",
 		"No Wasm module applies this annotation; see docs/reference/other-gateways.md. Without the ingress-nginx Wasm "+
 			"module, an Ingress that is marked as a canary is not served. With it, this code also reports a host that "+

@@ -134,8 +134,12 @@ func (e *effectCollector) record(kind effectKind, subject string, others ...stri
 func (e *effectCollector) otherObjects(origins []ir.Origin) []string {
 	var out []string
 	for _, o := range origins {
-		if o != e.about && !slices.Contains(out, o.String()) {
-			out = append(out, o.String())
+		name := o.String()
+		if ir.IsDefaultHost(o) { // No such object exists.
+			name = "the default host"
+		}
+		if o != e.about && !slices.Contains(out, name) {
+			out = append(out, name)
 		}
 	}
 	return out

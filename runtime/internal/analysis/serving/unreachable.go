@@ -15,14 +15,14 @@ import (
 )
 
 var codeUnreachable = snapshot.Notice.Code("CH-LINK-036", "Route is never reached",
-	"An earlier route matches all requests of a route or of one of its rules, no Host or listener forwards them, or its path cannot match. "+
+	"An earlier route matches all requests of a route or of one of its rules, no host or listener forwards them, or its path cannot match. "+
 		"Only `chancery check` prints this diagnostic. In a cluster, the route's status has the reason `Shadowed`, `Duplicate` or `NotAttached`. "+
 		"Its severity is info, so use review to fail a change in which another route takes guarded requests. Examples are the "+
 		"regular expression api/.*, the exact path /search?q=1, a more specific listener that lacks the route, and Hosts that "+
 		"only redirect because a Listener behind a load balancer lacks l7Depth. The check omits mirrors, routes with a share "+
 		"of 0, paths or ports that Envoy removes before routing, and routes that are covered only by several routes together, "+
 		"by a host_regex, or by another regular expression that does not end in .* or .+.",
-	"Remove the unused rule or route, or narrow the match of the earlier route. If no other route is named, check the route's Host or listener. "+
+	"Remove the unused rule or route, or narrow the match of the earlier route. If no other route is named, check the route's host or listener. "+
 		"`chancery explain` shows which route a request reaches, and why.")
 
 const notForwardedMessage = "no listener forwards its requests"

@@ -179,7 +179,7 @@ func MergeHidden(ds []snapshot.Diagnostic) []snapshot.Diagnostic {
 
 var (
 	codeAssumed = snapshot.Notice.Code("CH-KUBE-012", "A platform object is assumed",
-		"The user of --cluster may not read the Listeners, Hosts, Gateways or classes that its routes need. Objects that accept every route replace them.",
+		"The user of --cluster may not read the Gateways, classes, listeners or hosts that its routes need. Objects that accept every route replace them.",
 		"Pass the real objects as files to check against them.")
 	codeUnverified = snapshot.Notice.Code("CH-KUBE-013", "A reference could not be checked",
 		"The user of --cluster may not read the namespace or kind of the object that the field names.",

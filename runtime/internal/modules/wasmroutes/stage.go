@@ -32,7 +32,7 @@ var (
 		"A custom object, an ExtensionRef or the translator's output names an object that is missing, invalid, denied or not granted. The affected routes fail closed.",
 		"Create or fix the object, or correct the reference.")
 	codeTarget = snapshot.Notice.Code("CH-EXTEND-013", "A targetRef selects no route",
-		"The object has no effect on this target. A target must be a Mapping, Ingress, HTTPRoute or GRPCRoute in the same namespace.",
+		"The object has no effect on this target. A target must be an HTTPRoute, GRPCRoute, Ingress or Mapping in the same namespace.",
 		"Correct spec.targetRefs, or create the target.")
 )
 

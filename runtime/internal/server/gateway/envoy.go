@@ -206,7 +206,7 @@ func (g *Gateway) isReady(ctx context.Context) (bool, string) {
 	case r == nil && !g.stale.Load():
 		return false, "waiting for the first configuration"
 	case lacksListeners(r) && hasInputErrors(r) && !g.awaitsFirstListener():
-		return false, "nothing can be served: the input has errors and no usable Listener"
+		return false, "nothing can be served: the input has errors and no usable listener"
 	}
 	if g.options.FleetTLS != nil {
 		if _, err := g.options.FleetTLS(); err != nil {

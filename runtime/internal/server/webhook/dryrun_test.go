@@ -101,7 +101,7 @@ func TestDryRunReportsChanges(t *testing.T) {
 			[]string{"shares prefix /3/ on *: 10 % forward to ", " with Mapping/default/m3"}},
 		{"a route before all", object(t, any3, "Mapping", "n", `"hostname": "*", "prefix": "/", "service": "other:80", "precedence": 5`), snapshot.Ref{},
 			[]string{"shadows prefix /", " more) of ", "Mapping/default/m5"}},
-		{"a host that goes", nil, base[1].Ref, []string{"loses host * to Host/default/default-host"}},
+		{"a host that goes", nil, base[1].Ref, []string{"loses host * to the default host"}},
 		{"a listener that goes", nil, base[0].Ref, []string{"drains listener ", " because the listener is removed", "ends prefix /0/ on * (and 8 more) of Mapping/default/m0, "}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
