@@ -165,6 +165,7 @@ groups:
     # first event, which increase() would miss. Idle timeouts are ordinary while the heap has room, and Envoy does not count apart
     # those that a peak causes. A peak ends all quiet streams at once, so the last condition looks for a minute with at least ten
     # timeouts, and twice as many as the six minutes around it. The offset waits for the next minute, because a lasting rise is no peak.
+    # A counter that has fallen started again at 0. The first minute after a gap in the scrapes has the whole gap's timeouts, so it is omitted.
     expr: >-
       group by (namespace, job, instance) (
       (min_over_time(envoy_overload_envoy_resource_monitors_fixed_heap_pressure[5m]) >= 80 and envoy_overload_envoy_resource_monitors_fixed_heap_pressure offset 5m)
@@ -178,9 +179,11 @@ groups:
       or (envoy_http_downstream_rq_idle_timeout > 0 unless last_over_time(envoy_http_downstream_rq_idle_timeout[1h] offset 5m)))
       and on (namespace, job, instance) max_over_time(envoy_overload_envoy_resource_monitors_fixed_heap_pressure[5m]) >= 80
       or max_over_time((sum by (namespace, job, instance) (envoy_http_downstream_rq_idle_timeout
-      - (last_over_time(envoy_http_downstream_rq_idle_timeout[1h] offset 1m) or 0 * envoy_http_downstream_rq_idle_timeout)))[5m:1m] offset 1m) >= 10
+      - last_over_time(envoy_http_downstream_rq_idle_timeout[1h] offset 1m) >= 0 or envoy_http_downstream_rq_idle_timeout)
+      and on (namespace, job, instance) present_over_time(chancery_ready[90s] offset 1m))[5m:1m] offset 1m) >= 10
       > sum_over_time((sum by (namespace, job, instance) (envoy_http_downstream_rq_idle_timeout
-      - (last_over_time(envoy_http_downstream_rq_idle_timeout[1h] offset 1m) or 0 * envoy_http_downstream_rq_idle_timeout)))[7m:1m]) * 2 / 3)
+      - last_over_time(envoy_http_downstream_rq_idle_timeout[1h] offset 1m) >= 0 or envoy_http_downstream_rq_idle_timeout)
+      and on (namespace, job, instance) present_over_time(chancery_ready[90s] offset 1m))[7m:1m]) * 2 / 3)
       and on (namespace, job, instance) chancery_ready
     labels: {severity: warning}
     annotations:

@@ -114,6 +114,11 @@ func limitTimelines() []timeline {
 		{"EnvoyShedsLoad", nil, only(timeouts, "_x74 60+60x6")},   // a new pod with ordinary timeouts
 		{"EnvoyShedsLoad", nil, only(timeouts, "0x73 60+60x6")},   // a backend begins to hang
 		{"EnvoyShedsLoad", nil, only(timeouts, "0+60x70 4200x9")}, // and recovers
+		{"EnvoyShedsLoad", nil, only(timeouts, "0+60x73 0+60x6")}, // Envoy restarts
+		{"EnvoyShedsLoad", []string{warning}, only(timeouts, "500x72 188x7")},
+		// Prometheus is new, or has missed some scrapes.
+		{"EnvoyShedsLoad", nil, map[string]string{"chancery_ready": "_x73 1x7", timeouts: firstBurst}},
+		{"EnvoyShedsLoad", nil, map[string]string{"chancery_ready": "1x64 _x8 1x7", timeouts: "0+60x64 _x8 4380+60x7"}},
 	}
 }
 
