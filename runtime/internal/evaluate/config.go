@@ -124,7 +124,7 @@ func (c Config) FrontEnd() *emissary.FrontEnd {
 		AdoptGatewayClasses: strings.Fields(strings.ReplaceAll(s.AdoptGatewayClasses, ",", " ")),
 		ControlPorts:        s.ControlPorts(), HideDiagnostics: !s.PublishDiagnostics, Attribution: s.TrafficAttribution,
 		DefaultCertificate: s.DefaultCertificate, IngressSecretNamespaces: strings.Fields(strings.ReplaceAll(s.IngressSecretNamespaces, ",", " ")),
-		ServeWithoutSNI: s.ServeWithoutSNI, IPv6Only: s.IPv6Only,
+		ServeWithoutSNI: s.ServeWithoutSNI, IPv6Only: s.IPv6Only, HasLabelSelector: s.LabelSelector != "",
 	})
 }
 

@@ -35,6 +35,8 @@ type Options struct {
 	Environment map[string]string
 	// SingleNamespace ignores objects of other namespaces [AMBASSADOR_SINGLE_NAMESPACE].
 	SingleNamespace bool
+	// HasLabelSelector means that the snapshot lacks the objects without certain labels [AMBASSADOR_LABEL_SELECTOR].
+	HasLabelSelector bool
 	// CertsSingleNamespace reads Secrets only from Namespace [AMBASSADOR_CERTS_SINGLE_NAMESPACE].
 	CertsSingleNamespace bool
 	// BindAddress is where Listeners bind; "" means "0.0.0.0" [AMBASSADOR_ENVOY_BIND_ADDRESS].

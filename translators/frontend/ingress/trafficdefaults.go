@@ -29,7 +29,7 @@ func (l *translation) endpointResolver(service *snapshot.Object) string {
 	if l.leavesDefaultsToNginx() {
 		return ""
 	}
-	if likeHTTPRoute || prefersEndpoints(service) {
+	if likeHTTPRoute || l.prefersEndpoints(service) {
 		return resolver
 	}
 	return ""
@@ -37,9 +37,14 @@ func (l *translation) endpointResolver(service *snapshot.Object) string {
 
 // prefersEndpoints reports whether Envoy should bypass the cluster IP of a Service. Only kube-proxy implements sessionAffinity.
 // A headless Service has its own way to the endpoints, which also allows an EndpointSlice without ports.
-func prefersEndpoints(service *snapshot.Object) bool {
+func (l *translation) prefersEndpoints(service *snapshot.Object) bool {
 	spec, ok := service.Spec.(*snapshot.Service)
-	return ok && isInCluster(service) && !spec.HasSessionAffinity && spec.ClusterIP != "None"
+	if !ok || !isInCluster(service) {
+		return false
+	}
+	// Kubernetes copies a Service's labels only to the EndpointSlices that it derives from a selector.
+	mayHideSlices := l.f.options.HasLabelSelector && !spec.HasSelector
+	return !mayHideSlices && !spec.HasSessionAffinity && spec.ClusterIP != "None"
 }
 
 // isInCluster reports whether an API server supplies the EndpointSlices of a Service, which files can lack. With --cluster, a

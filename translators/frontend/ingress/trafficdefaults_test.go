@@ -41,9 +41,11 @@ func TestIngressInAClusterReachesEndpoints(t *testing.T) {
 	t.Parallel()
 	manifest := snapshot.Source{Position: snapshot.Position{File: "web.yaml"}, Text: []byte("name: web")}
 	dump := snapshot.Source{Position: manifest.Position, Text: []byte("uid: u1")}
+	byLabels := emissary.Options{HasLabelSelector: true}
 	for _, c := range []struct {
 		name, class, spec, uid string
 		source                 snapshot.Source
+		options                emissary.Options
 		want                   bool
 	}{
 		{name: "cluster", class: "chancery", uid: "u1", want: true},
@@ -54,10 +56,12 @@ func TestIngressInAClusterReachesEndpoints(t *testing.T) {
 		{name: "no sessionAffinity", class: "chancery", uid: "u1", spec: "sessionAffinity: None, ", want: true},
 		{name: "external name", class: "chancery", uid: "u1", spec: "type: ExternalName, externalName: b.test, "},
 		{name: "class of ingress-nginx", class: "nginx", uid: "u1"},
+		{name: "label selector that can hide a written EndpointSlice", class: "chancery", uid: "u1", options: byLabels},
+		{name: "label selector, and a Service that selects pods", class: "chancery", uid: "u1", options: byLabels, spec: "selector: {app: web}, ", want: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			w := newFixture(t, emissary.Options{}, objecttest.Manifest("Service", "web", c.spec+"ports: [{port: 80}]"),
+			w := newFixture(t, c.options, objecttest.Manifest("Service", "web", c.spec+"ports: [{port: 80}]"),
 				inClass(c.class, ingressDoc("shop", "", rules("a.test/"))))
 			service := w.snapshot.Get(snapshot.KindService, "app", "web")
 			service.UID = c.uid
