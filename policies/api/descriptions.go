@@ -200,7 +200,7 @@ var descriptions = map[string]map[string]string{
 		"authorization.deny[].claims[].suffixes":   "Accepted endings of the claim or of an element, such as @example.com. Set values, suffixes or both.",
 		"authorization.deny[].headers":             "Conditions on identity headers of trusted guards, which must all hold. The default is none.",
 		"authorization.deny[].headers[].name":      "Name of a header that a guard sets, such as an entry of externalAuth.responseHeaders.",
-		"authorization.deny[].headers[].values":    "The header must equal one of these values or have one of the suffixes.",
+		"authorization.deny[].headers[].values":    "The header, or an item between its commas or vertical bars, must equal one of these values or have one of the suffixes.",
 		"authorization.deny[].headers[].suffixes":  "Accepted endings of the header, such as @example.com. Set values, suffixes or both.",
 
 		"localRateLimit":                  "Limits requests in each Envoy, for each route or with perTarget for each target. Further requests get 429.",

@@ -1134,7 +1134,7 @@ spec:
                                   nullable: true
                                   type: array
                                 values:
-                                  description: The header must equal one of these values or have one of the suffixes.
+                                  description: The header, or an item between its commas or vertical bars, must equal one of these values or have one of the suffixes.
                                   items:
                                     type: string
                                   nullable: true

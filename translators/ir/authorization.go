@@ -121,6 +121,10 @@ func DeniedClaimPaths(name string) [][]string {
 	return [][]string{nested, {name}}
 }
 
+// ListSeparators divide the items of a header such as "x-groups: staff,banned". A deny rule matches each item. An allow rule
+// compares only the whole header, because a user may be able to choose a name that contains a separator.
+var ListSeparators = []string{",", ", ", "|"}
+
 // TokenProviders returns the providers whose tokens a JWT or OIDC guard verifies. f may be nil.
 func (f *Feature) TokenProviders() []JWTProvider {
 	switch {

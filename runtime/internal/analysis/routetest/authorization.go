@@ -72,7 +72,9 @@ func (c *client) matchesRule(rule ir.AuthorizationRule, sources ir.IdentitySourc
 	for _, condition := range rule.Headers {
 		logins := sources.Headers[condition.Name]
 		matchesClaim := denies && c.hasDeniedClaimInHeader(condition, logins)
-		if !matchesClaim && !meets(condition, c.identityHeader(condition.Name, logins)) {
+		header := c.identityHeader(condition.Name, logins)
+		matchesItem := denies && hasDeniedItem(condition, header)
+		if !matchesClaim && !matchesItem && !meets(condition, header) {
 			return false
 		}
 	}
@@ -114,6 +116,20 @@ func (c *client) hasDeniedClaimInHeader(condition ir.IdentityCondition, logins [
 		}
 	}
 	return false
+}
+
+// hasDeniedItem reports whether a header is a list with an item that satisfies the condition of a deny rule.
+func hasDeniedItem(condition ir.IdentityCondition, header []any) bool {
+	if len(header) == 0 {
+		return false
+	}
+	return slices.ContainsFunc(ir.ListSeparators, func(separator string) bool {
+		// The search does not split the header, because a value can contain a separator itself.
+		list := claimText(header[0]) + separator
+		endsItem := func(suffix string) bool { return strings.Contains(list, suffix+separator) }
+		isItem := func(value string) bool { return strings.Contains(separator+list, separator+value+separator) }
+		return slices.ContainsFunc(condition.Values, isItem) || slices.ContainsFunc(condition.Suffixes, endsItem)
+	})
 }
 
 // meets reports whether one of the values satisfies the condition.

@@ -88,7 +88,7 @@ func (b *featureBuilder) anyRule(rules []ir.AuthorizationRule, denies bool) *con
 		for _, header := range rule.Headers {
 			condition := b.hasHeader(header)
 			if denies {
-				condition = b.orClaimsOfHeader(condition, header)
+				condition = b.orClaimsOfHeader(orItemsOfHeader(condition, header), header)
 			}
 			conditions = append(conditions, condition)
 		}
@@ -169,23 +169,50 @@ func (b *featureBuilder) hasHeader(c ir.IdentityCondition) *configv3.Principal {
 		}
 	}
 	var either []*configv3.Principal
-	add := func(value *matcherv3.StringMatcher) {
-		header := &routev3.HeaderMatcher{Name: c.Name, HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{StringMatch: value}}
-		either = append(either, &configv3.Principal{Identifier: &configv3.Principal_Header{Header: header}})
-	}
 	for _, value := range c.Values {
-		add(build.Exactly(value))
+		either = append(either, headerIs(c.Name, build.Exactly(value)))
 	}
 	for _, suffix := range c.Suffixes {
-		add(endingWith(suffix))
+		either = append(either, headerIs(c.Name, endingWith(suffix)))
 	}
 	return build.AnyOf(either)
+}
+
+// orItemsOfHeader extends a deny rule's condition on a header to the items of a list. A regular expression would be shorter, but
+// Envoy limits its size.
+func orItemsOfHeader(condition *configv3.Principal, c ir.IdentityCondition) *configv3.Principal {
+	either := []*configv3.Principal{condition}
+	for _, separator := range ir.ListSeparators {
+		var items []*configv3.Principal
+		for _, value := range c.Values {
+			first := headerIs(c.Name, startingWith(value+separator))
+			inner := headerIs(c.Name, build.Containing(separator+value+separator))
+			last := headerIs(c.Name, endingWith(separator+value))
+			items = append(items, first, inner, last)
+		}
+		for _, suffix := range c.Suffixes { // The given condition covers the last item.
+			items = append(items, headerIs(c.Name, build.Containing(suffix+separator)))
+		}
+		// Most headers are not lists, so one comparison saves all the others.
+		isList := headerIs(c.Name, build.Containing(separator))
+		either = append(either, build.AllOf([]*configv3.Principal{isList, build.AnyOf(items)}))
+	}
+	return build.AnyOf(either)
+}
+
+func headerIs(name string, value *matcherv3.StringMatcher) *configv3.Principal {
+	header := &routev3.HeaderMatcher{Name: name, HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{StringMatch: value}}
+	return &configv3.Principal{Identifier: &configv3.Principal_Header{Header: header}}
 }
 
 func (b *featureBuilder) checkCondition(c ir.IdentityCondition) {
 	if c.Name == "" || len(c.Values)+len(c.Suffixes) == 0 {
 		b.invalid("", "a condition must have a name, and values or suffixes")
 	}
+}
+
+func startingWith(prefix string) *matcherv3.StringMatcher {
+	return &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Prefix{Prefix: prefix}}
 }
 
 func endingWith(suffix string) *matcherv3.StringMatcher {
