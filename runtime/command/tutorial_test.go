@@ -1,6 +1,7 @@
 package command
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -51,6 +52,7 @@ func TestTutorials(t *testing.T) {
 				copyShippedModule(t, shell, "envoygateway", "envoy-gateway.wasm")
 			case "ingress-nginx-migration":
 				copyShippedModule(t, shell, "ingressnginx", "ingress-nginx.wasm")
+				bindOwnAddress(t, shell)
 			case "ingress-to-httproute":
 				copyShippedModule(t, shell, "ingressnginx", "ingress-nginx.wasm")
 				// The default listeners have fixed ports, which this guide does not bind.
@@ -89,6 +91,15 @@ func tutorialShell(t *testing.T, guides []*guidetest.Guide, programs map[string]
 		"CHANCERY_HEALTH_PORT="+health, "CHANCERY_ADMIN_PORT="+admin, "CHANCERY_READY_PORT="+port())
 	shell.Replacer = strings.NewReplacer("8080", port(), "8443", port(), "9000", port(), "9001", port(), "8877", health, "8001", admin, "4317", port())
 	return shell
+}
+
+// bindOwnAddress gives the gateway a unique loopback address, because the default listeners have fixed ports.
+func bindOwnAddress(t *testing.T, shell *guidetest.Shell) {
+	backend := porttest.Free(t, 1)[0]
+	address := fmt.Sprintf("127.87.%d.%d", backend/256, backend%256)
+	shell.Env = append(shell.Env, "CHANCERY_BIND_ADDRESS="+address)
+	shell.Replacer = strings.NewReplacer("9000", strconv.Itoa(backend))
+	shell.ConfigureCurl(`connect-to = ":8080:` + address + `:"`)
 }
 
 // copyShippedModule replaces the guide's "make modules", which would write to the checkout.
