@@ -102,6 +102,8 @@ mutation-test: envoy ## remove clauses from a sample of the conditions in PACKAG
 test-integration: envoy servers ## run the other tests: API server, Helm, Consul, Chromium and long runs
 	@$(call suite,integration)
 
+# The suite needs a newer Go than Chancery does.
+conformance: export GOTOOLCHAIN := $(NEWEST_GO)
 conformance: ## run the official Gateway API suite against the current kubeconfig, with its report in out/conformance
 	@GO="$(GO)" .ci/conformance/run out/conformance -gateway-class '$(GATEWAY_CLASS)' -version $(VERSION) \
 		-usable-address '$(USABLE_ADDRESS)' -unusable-address '$(UNUSABLE_ADDRESS)' $(CONFORMANCE_FLAGS)
