@@ -20,7 +20,10 @@ var (
 		"A Kustomization, Application or release is invalid, its path is missing or leaves the repository, or it is part of a cycle. As a warning: Flux would apply nothing of the path.",
 		"Fix the reported object or its files.")
 	codeUnpruned = snapshot.Notice.Code("CH-FILE-405", "A removed route stays in the cluster",
-		"Flux, Argo CD or Helm does not prune the route, so the new side of the comparison still has it.",
+		"Flux, Argo CD or Helm does not prune the route, so the new side of the comparison still has it. "+
+			"Argo CD keeps it without automated.prune, or with Prune=false. If the Application is deleted, it keeps it without a finalizer, "+
+			"or with Delete=false. Flux keeps it with prune: false, deletionPolicy: Orphan or kustomize.toolkit.fluxcd.io/prune: disabled, "+
+			"and Helm with helm.sh/resource-policy: keep.",
 		"Enable pruning, or delete the route from the cluster before its guards.")
 	codeEmptyVariable = snapshot.Notice.Code("CH-FILE-403", "A Flux variable has no value",
 		"Neither postBuild.substitute nor an object of postBuild.substituteFrom defines the variable, or that object is missing. Flux 2.9 and later then apply nothing of the path.",
