@@ -70,7 +70,7 @@ func TestManifestHasTheChartsDefaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	expectText(t, string(manifest), "externalTrafficPolicy: Local", `adopt-classless: "false"`, "CHANCERY_SHUTDOWN_DELAY\n          value: 30s",
+	expectText(t, string(manifest), "externalTrafficPolicy: Local", `adopt-classless: "false"`, "--shutdown-delay=30s",
 		"terminationGracePeriodSeconds: 65", "topologyKey: kubernetes.io/hostname")
 }
 

@@ -187,15 +187,8 @@ spec:
       containers:
       - name: chancery
         image: chancery:0.16.0-dev
-        # The settings are variables, so that a patch can override them with flags. A repeated flag would be an error.
-        args: [entrypoint]
+        args: [entrypoint, --shutdown-delay=30s, --shutdown-grace=30s, --state-dir=/var/lib/chancery]
         env:
-        - name: CHANCERY_SHUTDOWN_DELAY
-          value: 30s
-        - name: CHANCERY_SHUTDOWN_GRACE
-          value: 30s
-        - name: CHANCERY_STATE_DIR
-          value: /var/lib/chancery
         - name: AMBASSADOR_NAMESPACE
           valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
         - name: HOST_IP

@@ -82,6 +82,7 @@ func TestOtherMachinesGetOnlyProbesAndMetrics(t *testing.T) {
 				g.health = health
 				g.args = strings.Fields(local.Replace(strings.Join(pod.Containers[0].Args, " ")))
 				g.args = slices.Concat(g.args, flags, []string{"--envoy-concurrency=1", "--shutdown-delay=0s", "--shutdown-grace=0s"})
+				g.args = slices.DeleteFunc(g.args, func(arg string) bool { return strings.HasPrefix(arg, "--state-dir=") })
 				g.env = slices.Concat(g.env, podEnv(pod), []string{"AMBASSADOR_NAMESPACE=chancery", "CHANCERY_STATE_DIR=" + g.state})
 				g.start()
 				g.ready()
