@@ -95,7 +95,7 @@ func TestHelm4UpgradesFromThePreviousReleaseAndRollsBack(t *testing.T) {
 	t.Log("All three checks find the route that the upgrade would stop, and pass after the fix.")
 	expectText(t, u.run("chancery check", 1), "the path is retired", "HTTPRoute/shop/cart")
 	expectText(t, u.run("chancery replay", 1), " fails: ", "HTTPRoute/shop/cart", "!HTTPRoute/shop/admin", " 0 undecided")
-	expectText(t, u.diffRunning(1), "~ forwards -> ", "the path is retired")
+	expectText(t, u.diffRunning(1), "~ removed route: forwards", "the path is retired")
 	u.write("policies/chancery/retired/data.yaml", "paths: [/basket]")
 	expectText(t, u.run("chancery check", 0), "3 routes checked", "!INCOMPLETE")
 	expectText(t, u.run("chancery replay", 0), " 0 changed", " 0 undecided")
