@@ -288,7 +288,7 @@ func (c *comparison) routes(refs []snapshot.Ref) (routes Excerpt) {
 }
 
 // settings formats the changed settings at once, because keeping them would keep both results in memory.
-func (c *comparison) settings() (lines RouteEffects) {
+func (c *comparison) settings() (lines Excerpt) {
 	changes := c.step.Settings
 	if c.cause() == Team { // The status 500 of a route that has lost its Service would only repeat "stops".
 		isListed := map[snapshot.Ref]bool{}
@@ -304,7 +304,7 @@ func (c *comparison) settings() (lines RouteEffects) {
 		for _, route := range setting.Routes {
 			routes = append(routes, route.Object)
 		}
-		item := RouteEffect{Text: setting.Summary(), WithoutCounts: shorten(setting.Edit())}
+		item := Item{Text: setting.Summary(), WithoutCounts: shorten(setting.Edit())}
 		item.SameRoutes = len(routes) > maxItems && slices.Equal(routes, previous)
 		if !item.SameRoutes {
 			item.Routes = c.routes(routes).First

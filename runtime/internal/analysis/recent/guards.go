@@ -54,7 +54,7 @@ func (r routesByText) routes(text string) []snapshot.Ref {
 }
 
 // guards lists the lost guards first.
-func (c *comparison) guards() (lines RouteEffects) {
+func (c *comparison) guards() (lines Excerpt) {
 	for _, change := range []string{plan.LostGuard, plan.ChangedGuard, plan.NewGuard} {
 		if change == plan.ChangedGuard && len(c.edits) == 0 {
 			continue // The gateway has fetched an issuer's keys or URLs.
@@ -66,15 +66,15 @@ func (c *comparison) guards() (lines RouteEffects) {
 			}
 		}
 		for _, text := range slices.Sorted(maps.Keys(effects)) {
-			lines.add(RouteEffect{Text: text, Routes: c.routes(effects.routes(text)).First})
+			lines.add(Item{Text: text, Routes: c.routes(effects.routes(text)).First})
 		}
 	}
 	return lines
 }
 
-func (c *comparison) publicHosts() (hosts RouteEffects) {
+func (c *comparison) publicHosts() (hosts Excerpt) {
 	for _, host := range slices.Sorted(maps.Keys(c.step.PublicHosts)) {
-		hosts.add(RouteEffect{Text: host, Routes: c.routes(routesByText(c.step.PublicHosts).routes(host)).First})
+		hosts.add(Item{Text: host, Routes: c.routes(routesByText(c.step.PublicHosts).routes(host)).First})
 	}
 	return hosts
 }

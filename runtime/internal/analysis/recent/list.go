@@ -36,10 +36,10 @@ type Change struct {
 	Drains  Excerpt `json:"drains,omitzero"`
 	// LostHosts are the served hosts that their certificates no longer name.
 	LostHosts Excerpt `json:"lost_hosts,omitzero"`
-	// PublicHosts had no public route before.
-	PublicHosts RouteEffects `json:"public_hosts,omitzero"`
-	Guards      RouteEffects `json:"guards,omitzero"`
-	Settings    RouteEffects `json:"settings,omitzero"`
+	// PublicHosts had no public route before. The items of these three lists have Routes.
+	PublicHosts Excerpt `json:"public_hosts,omitzero"`
+	Guards      Excerpt `json:"guards,omitzero"`
+	Settings    Excerpt `json:"settings,omitzero"`
 	// Only a change of the platform has Resources.
 	Resources []string `json:"resources,omitempty"`
 }
@@ -52,19 +52,8 @@ type Excerpt struct {
 
 // Item is an object or an effect. Team is the owner of the object that Text names, or "" for the platform.
 type Item struct {
-	Text string `json:"text"`
-	Team string `json:"team,omitempty"`
-}
-
-// RouteEffects is like Excerpt, for items that have routes.
-type RouteEffects struct {
-	First []RouteEffect `json:"first"`
-	More  int           `json:"more,omitempty"`
-}
-
-// RouteEffect is a host, a guard or a setting, with the routes that it concerns.
-type RouteEffect struct {
 	Text   string `json:"text"`
+	Team   string `json:"team,omitempty"`
 	Routes []Item `json:"routes,omitempty"`
 	// SameRoutes stands for the Routes of the previous item. One RoutePolicy can change many settings of thousands of routes.
 	SameRoutes bool `json:"same_routes,omitempty"`
@@ -76,19 +65,6 @@ type RouteEffect struct {
 func (e *Excerpt) add(item Item) {
 	item.Text = shorten(item.Text)
 	e.First = append(e.First, item)
-}
-
-func (e *RouteEffects) add(effect RouteEffect) {
-	effect.Text = shorten(effect.Text)
-	e.First = append(e.First, effect)
-}
-
-// texts leaves out the routes.
-func (e RouteEffects) texts() (texts Excerpt) {
-	for _, effect := range e.First {
-		texts.add(Item{Text: effect.Text})
-	}
-	return texts
 }
 
 func shorten(text string) string {
@@ -120,7 +96,7 @@ func (e Excerpt) forTenant(tenant string) Excerpt {
 }
 
 // onRoutesOf returns the items that have a route of the tenant or of the platform, with only those routes.
-func (e RouteEffects) onRoutesOf(tenant string) (own RouteEffects) {
+func (e Excerpt) onRoutesOf(tenant string) (own Excerpt) {
 	hasRoutes := false
 	for _, item := range e.First {
 		item.Text = cmp.Or(item.WithoutCounts, item.Text)
@@ -174,7 +150,7 @@ func (c Change) Effects(settings int) (lines []Effect) {
 			lines = append(lines, Effect{verb, e, listsRoutes})
 		}
 	}
-	addEach := func(items []RouteEffect) {
+	addEach := func(items []Item) {
 		for _, item := range items {
 			switch {
 			case item.SameRoutes:
@@ -187,7 +163,7 @@ func (c Change) Effects(settings int) (lines []Effect) {
 		}
 	}
 	addEach(c.Guards.First)
-	add("new public hosts:", c.PublicHosts.texts(), false)
+	add("new public hosts:", c.PublicHosts, false)
 	add("the certificate no longer names", c.LostHosts, false)
 	add("stops", c.Stopped, true)
 	add("starts", c.Started, true)

@@ -16,7 +16,7 @@ func TestRecordKeepsEveryRouteInFewBytes(t *testing.T) {
 		want.Objects.add(Item{Text: "+ " + route.Text, Team: route.Team})
 		want.Started.add(route)
 	}
-	want.Settings.add(RouteEffect{Text: "timeout on 1000 routes", WithoutCounts: "timeout", Routes: want.Started.First})
+	want.Settings.add(Item{Text: "timeout on 1000 routes", WithoutCounts: "timeout", Routes: want.Started.First})
 	r, err := newRecord(want)
 	if err != nil {
 		t.Fatal(err)

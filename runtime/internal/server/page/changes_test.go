@@ -16,7 +16,7 @@ func TestChangeLinksAllItsRoutes(t *testing.T) {
 	s := site(t)
 	s.RecentChanges.Changes = []recent.Change{{Cause: recent.Platform,
 		Objects: recent.Excerpt{First: []recent.Item{{Text: "- RoutePolicy/chancery/login"}}},
-		Guards:  recent.RouteEffects{First: []recent.RouteEffect{{Text: "lost guard jwt", Routes: routes}}}}}
+		Guards:  recent.Excerpt{First: []recent.Item{{Text: "lost guard jwt", Routes: routes}}}}}
 	expectText(t, s, "?", "- RoutePolicy/chancery/login lost guard jwt: HTTPRoute/blog/web", "118 more", "!r119")
 	expectText(t, s, "?view=changes", "HTTPRoute/blog/web", "111 more", "HTTPRoute/shop/r119")
 	expectText(t, s, "?view=changes&tenant=shop", "lost guard jwt: HTTPRoute/shop/r0", "HTTPRoute/shop/r119", "!HTTPRoute/blog")
