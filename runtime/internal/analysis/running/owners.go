@@ -112,7 +112,8 @@ func (x *ownerIndex) removedOwner(at site, name string) *owner {
 		}
 	}
 	// The IR has no record of an object that is no longer served, such as an Ingress without a class. Only the name is left.
-	if o.origins = x.routeObjects(name); o.origins == nil {
+	o.origins = x.routeObjects(name)
+	if o.origins == nil {
 		o.origins = x.routeObjects(ruleNumbers.ReplaceAllString(name, ""))
 	}
 	return o
