@@ -2,6 +2,7 @@ package build
 
 import (
 	configv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/rbac/v3"
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 
@@ -57,6 +58,12 @@ func HasMetadata(namespace string, path []string, value *matcherv3.ValueMatcher)
 		m.Path = append(m.Path, &matcherv3.MetadataMatcher_PathSegment{Segment: &matcherv3.MetadataMatcher_PathSegment_Key{Key: key}})
 	}
 	return &configv3.Principal{Identifier: &configv3.Principal_SourcedMetadata{SourcedMetadata: &configv3.SourcedMetadata{MetadataMatcher: m}}}
+}
+
+// HasHeader is a condition on a request header. A request without the header does not meet it.
+func HasHeader(name string, value *matcherv3.StringMatcher) *configv3.Principal {
+	header := &routev3.HeaderMatcher{Name: name, HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{StringMatch: value}}
+	return &configv3.Principal{Identifier: &configv3.Principal_Header{Header: header}}
 }
 
 func Exactly(text string) *matcherv3.StringMatcher {

@@ -122,9 +122,9 @@ func PlainAddresses(entries int) []*rulesv3.HeaderMutation {
 // forwardedHeadersFilter denies clear-text requests that claim HTTPS unless they come from a trusted proxy. They would otherwise skip
 // the redirect to HTTPS, and with it the check of a client certificate. It also denies the requests that hidesClient matches.
 func forwardedHeadersFilter(trusted []*corev3.CidrRange, tlsTerminated bool, f *checks.Errors) *hcmv3.HttpFilter {
-	clearText := &routev3.HeaderMatcher{Name: "x-forwarded-proto", HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{StringMatch: build.Exactly("http")}}
+	clearText := build.HasHeader("x-forwarded-proto", build.Exactly("http"))
 	allowed := []*configv3.Principal{
-		{Identifier: &configv3.Principal_Header{Header: clearText}},
+		clearText,
 		{Identifier: &configv3.Principal_Authenticated_{Authenticated: &configv3.Principal_Authenticated{}}}, // any TLS connection
 	}
 	allowed = append(allowed, peersIn(trusted)...)

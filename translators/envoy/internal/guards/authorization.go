@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	configv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
-	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	luav3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/lua/v3"
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	"google.golang.org/protobuf/types/known/wrapperspb"
@@ -170,10 +169,10 @@ func (b *featureBuilder) hasHeader(c ir.IdentityCondition) *configv3.Principal {
 	}
 	var either []*configv3.Principal
 	for _, value := range c.Values {
-		either = append(either, headerIs(c.Name, build.Exactly(value)))
+		either = append(either, build.HasHeader(c.Name, build.Exactly(value)))
 	}
 	for _, suffix := range c.Suffixes {
-		either = append(either, headerIs(c.Name, endingWith(suffix)))
+		either = append(either, build.HasHeader(c.Name, endingWith(suffix)))
 	}
 	return build.AnyOf(either)
 }
@@ -185,24 +184,19 @@ func orItemsOfHeader(condition *configv3.Principal, c ir.IdentityCondition) *con
 	for _, separator := range ir.ListSeparators {
 		var items []*configv3.Principal
 		for _, value := range c.Values {
-			first := headerIs(c.Name, startingWith(value+separator))
-			inner := headerIs(c.Name, build.Containing(separator+value+separator))
-			last := headerIs(c.Name, endingWith(separator+value))
+			first := build.HasHeader(c.Name, startingWith(value+separator))
+			inner := build.HasHeader(c.Name, build.Containing(separator+value+separator))
+			last := build.HasHeader(c.Name, endingWith(separator+value))
 			items = append(items, first, inner, last)
 		}
 		for _, suffix := range c.Suffixes { // The given condition covers the last item.
-			items = append(items, headerIs(c.Name, build.Containing(suffix+separator)))
+			items = append(items, build.HasHeader(c.Name, build.Containing(suffix+separator)))
 		}
 		// Most headers are not lists, so one comparison saves all the others.
-		isList := headerIs(c.Name, build.Containing(separator))
+		isList := build.HasHeader(c.Name, build.Containing(separator))
 		either = append(either, build.AllOf([]*configv3.Principal{isList, build.AnyOf(items)}))
 	}
 	return build.AnyOf(either)
-}
-
-func headerIs(name string, value *matcherv3.StringMatcher) *configv3.Principal {
-	header := &routev3.HeaderMatcher{Name: name, HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{StringMatch: value}}
-	return &configv3.Principal{Identifier: &configv3.Principal_Header{Header: header}}
 }
 
 func (b *featureBuilder) checkCondition(c ir.IdentityCondition) {
