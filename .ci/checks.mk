@@ -7,7 +7,7 @@ ACTIONLINT_VERSION := 1.7.12
 # The linters above cannot read the compiled packages of a newer Go.
 LINT_GO := go1.26
 # The commit of the last release. The Go API must stay compatible with it, and golangci-lint reports only the lines that changed since.
-LAST_RELEASE := 68aac356
+LAST_RELEASE := d5bc93fa
 VULN_DB ?= https://vuln.go.dev
 
 STATICCHECK := $(CACHE)/bin/staticcheck-$(STATICCHECK_VERSION)

@@ -88,11 +88,12 @@ func TestChartOverridesValuesOfOnePool(t *testing.T) {
 func TestChartRejectsInvalidPools(t *testing.T) {
 	t.Parallel()
 	for want, values := range map[string]string{
-		"needs mode: split": "pools: {a: {}}",
-		"hostNetwork":       "mode: split, hostNetwork: true, pools: {a: {}}",
-		"also selects":      "mode: split, service: {selector: {app.kubernetes.io/instance: r}}, pools: {a: {}}",
-		"sourceRanges":      "mode: split, pools: {a: {service: {sourceRanges: []}}}",
-		"Not_A_Name":        "mode: split, pools: {Not_A_Name: {}}",
+		"needs mode: split":                     "pools: {a: {}}",
+		"hostNetwork":                           "mode: split, hostNetwork: true, pools: {a: {}}",
+		"also selects":                          "mode: split, service: {selector: {app.kubernetes.io/instance: r}}, pools: {a: {}}",
+		"sourceRanges":                          "mode: split, pools: {a: {service: {sourceRanges: []}}}",
+		"pools.a.service.externalTrafficPolicy": "mode: split, pools: {a: {service: {annotations: {metallb.universe.tf/allow-shared-ip: a}}}}",
+		"Not_A_Name":                            "mode: split, pools: {Not_A_Name: {}}",
 	} {
 		t.Run(want, func(t *testing.T) {
 			_, err := helm(t, "template", "r", "chart", "--values", valuesFile(t, "{"+values+"}"))

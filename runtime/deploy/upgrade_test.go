@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -26,9 +25,9 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
 
-// previousRelease returns the binary of 0.15.0. .ci/previous-release puts its chart and CRDs next to it.
+// previousRelease returns the binary of 0.16.0. .ci/previous-release puts its chart and CRDs next to it.
 func previousRelease(t *testing.T) string {
-	return kubetest.Program(t, "chancery", "chancery-68aac356")
+	return kubetest.Program(t, "chancery", "chancery-d5bc93fa")
 }
 
 // upgradedSite has a route without a guard, and one that rejects the test's client.
@@ -49,26 +48,8 @@ const upgradedRoute = `
  spec: {parentRefs: [{name: public, namespace: chancery}], rules: [{matches: [{path: {value: /%[1]s}}], backendRefs: [{name: web, port: 80}]}]}}
 `
 
-// changedRoutes get another configuration in this release. No client requests them.
-const changedRoutes = `
-{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: api, namespace: shop},
- spec: {parentRefs: [{name: public, namespace: chancery}], rules: [{matches: [{path: {value: /api}}], backendRefs: [{name: web, port: 80}]}]}}
----
-{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: api, namespace: shop},
- spec: {targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: api}], cors: {allowOrigins: ["https://shop.test"]}}}
-`
-
-// changesOfThisRelease are the lines of diff --running for the whole site. Each needs a row in the change log.
-var changesOfThisRelease = []string{
-	"This version changes 1 route of 1 team, and 1 listener.",
-	"~ earlyHeaderMutationExtensions: (unset) -> (set) Gateway/chancery/public",
-	"~ httpFilters[chancery.underscores]: (unset) -> (set) Gateway/chancery/public",
-	"~ responseHeadersToRemove: (unset) -> access-control-allow-origin, access-control-allow-credentials HTTPRoute/shop/api",
-	"! connections drain on 1 listener: gateway-chancery-public-4acafab06a3f-80",
-}
-
-// changeOfDefaultLog is a further line, unless the access log has traffic attribution.
-const changeOfDefaultLog = "~ accessLog[envoy.access_loggers.file].logFormat.textFormatSource.inlineString: changed, value hidden Gateway/chancery/public"
+// changesOfThisRelease are the lines of diff --running for the whole site. Each change needs a row in the change log.
+var changesOfThisRelease = []string{"There is no difference."}
 
 // startupPath is requested until the first pod serves the site, so its logged responses can differ.
 const startupPath = "/cart/startup"
@@ -97,9 +78,9 @@ func TestHelm4UpgradesFromThePreviousReleaseAndRollsBack(t *testing.T) {
 	expectText(t, u.run("chancery replay", 1), " fails: ", "HTTPRoute/shop/cart", "!HTTPRoute/shop/admin", " 0 undecided")
 	expectText(t, u.diffRunning(1), "~ removed route: forwards", "the path is retired")
 	u.write("policies/chancery/retired/data.yaml", "paths: [/basket]")
-	expectText(t, u.run("chancery check", 0), "3 routes checked", "!INCOMPLETE")
+	expectText(t, u.run("chancery check", 0), "2 routes checked", "!INCOMPLETE")
 	expectText(t, u.run("chancery replay", 0), " 0 changed", " 0 undecided")
-	u.expectChanges(slices.Insert(slices.Clone(changesOfThisRelease), 1, changeOfDefaultLog))
+	u.expectChanges(changesOfThisRelease)
 
 	// Helm 4 uses server-side apply, so it would report a conflict for a field that Chancery writes too.
 	var caBundle string
@@ -175,7 +156,6 @@ func installPreviousRelease(t *testing.T, flags ...string) *upgradeCluster {
 	u.execute(install+" "+strings.Join(flags, " "), 0)
 	awaitOwnCRDs(t, u.client)
 	u.client.Apply(upgradedSite)
-	u.client.Apply(changedRoutes)
 	u.client.Apply(fmt.Sprintf(shopEndpoints, backendPort, address))
 	u.client.Apply(fmt.Sprintf(upgradedRoute, "cart"))
 	u.client.Apply(fmt.Sprintf(upgradedRoute, "admin"))
@@ -218,7 +198,7 @@ func (u *upgradeCluster) podSpec(name string) corev1.PodSpec {
 
 // programOf returns the binary of the pod's image, which is empty for this version.
 func (u *upgradeCluster) programOf(spec corev1.PodSpec) string {
-	if strings.Contains(spec.Containers[0].Image, ":0.15.0") {
+	if strings.Contains(spec.Containers[0].Image, ":0.16.0") {
 		return previousRelease(u.t)
 	}
 	return ""
@@ -324,7 +304,7 @@ func (u *upgradeCluster) awaitNoDifference(flags ...string) {
 	defer func() { gatewaytest.PrintIfFailed(u.t, output) }()
 	testenv.Eventually(u.t, "diff --running finds no difference", func() bool {
 		output = u.execute(u.diffRunningCommand(flags)+" || true", 0) // Envoy may still be applying the last edit.
-		return strings.Contains(output, "There is no difference.") && !strings.Contains(output, "pods before version")
+		return strings.Contains(output, "There is no difference.")
 	})
 }
 

@@ -23,20 +23,15 @@ import (
 // This file gives a command with --cluster the input of the gateway's pods, or a gap in its place. A local object with the name
 // of a Translator or Policy replaces either.
 
-// usePodInput prints the note about the installation, and completes the cluster. pods is nil for pods before 0.16.0.
+// usePodInput prints the note about the installation, and completes the cluster.
 func (sess *Session) usePodInput(c *input.Cluster, pods *podinput.Input, using string) {
 	if !sess.Settings.IsSet("default-listeners") {
 		sess.Settings.DefaultListeners = false // the installation publishes the setting only if it is set
 	}
-	switch {
-	case pods == nil:
-		sess.Input.mayLackModules = sess.Settings.Modules == ""
-		using += "; policy sources, Wasm modules and manifests in its pods are not checked unless you pass them"
-	case pods.HasManifests:
+	if pods.HasManifests {
 		using += "; the manifests in its pods are not checked unless you pass them with --with"
 	}
 	fmt.Fprintf(sess.Err, "note: using %s\n", using)
-	pods = cmp.Or(pods, &podinput.Input{})
 	if pods.IsLoading {
 		c.Unseen = append(c.Unseen, snapshot.Diagnostic{Severity: snapshot.Warning, Code: gap.UnseenPolicies,
 			Message: "no pod has loaded its policies and translators yet, so they were not checked", Help: "wait until a pod is ready"})

@@ -60,7 +60,6 @@ spec:
     namespaces: ["*"]
     limits: {pages: 2048, fuel: 1000000000, milliseconds: 10000, inputBytes: 16777216, outputBytes: 16777216}
   {{- $settings := dict "issuers" (default dict .issuers) "clientIds" (default dict .clientIds) }}
-  {{- /* The pods of an earlier release read this file too, and reject a setting that they do not know. */}}
   {{- with .harmlessExtensions }}{{ $_ := set $settings "harmlessExtensions" . }}{{ end }}
   settings: {{ toJson $settings }}
 {{ end }}{{ end -}}

@@ -19,7 +19,6 @@ spec:
   - {name: webhook, port: 443, targetPort: webhook}
   selector:
     {{- include "chancery.controlPlaneSelector" . | nindent 4 }}
-    chancery.dev/webhook: secret-path # During a rollout, pods of 0.15.0 would reject that path.
 ---
 # Chancery adds its CA and a secret path to each clientConfig.
 apiVersion: admissionregistration.k8s.io/v1

@@ -44,10 +44,9 @@ type Change struct {
 	Resources []string `json:"resources,omitempty"`
 }
 
-// Excerpt is a list. More counts the items that a pod of an earlier release has omitted.
+// Excerpt is a list, of which a text shows only the first items.
 type Excerpt struct {
 	First []Item `json:"first"`
-	More  int    `json:"more,omitempty"`
 }
 
 // Item is an object or an effect. Team is the owner of the object that Text names, or "" for the platform.
@@ -79,7 +78,7 @@ func (e Excerpt) abridge(most int) string {
 	for _, item := range e.First[:min(most, len(e.First))] {
 		texts = append(texts, item.Text)
 	}
-	switch more := e.More + len(e.First) - len(texts); {
+	switch more := len(e.First) - len(texts); {
 	case more == 0:
 		return strings.Join(texts, ", ")
 	case texts == nil:
@@ -169,7 +168,7 @@ func (c Change) Effects(settings int) (lines []Effect) {
 	add("starts", c.Started, true)
 	settings = min(settings, len(c.Settings.First))
 	addEach(c.Settings.First[:settings])
-	if more := c.Settings.More + len(c.Settings.First) - settings; more > 0 {
+	if more := len(c.Settings.First) - settings; more > 0 {
 		lines = append(lines, Effect{Text: "and " + report.Count(more, "more setting")})
 	}
 	if len(lines) == 0 && len(c.Resources) > 0 {

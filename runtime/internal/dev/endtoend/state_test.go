@@ -74,6 +74,7 @@ var releasedVersions = []releasedVersion{
 	{13, "d53cd28d", map[string]int{"/inline": http.StatusMovedPermanently, "/inline/private": http.StatusForbidden}},
 	{14, "adad952c", nil},
 	{15, "68aac356", nil},
+	{16, "d5bc93fa", nil},
 }
 
 // releaseOf returns the version 0.MINOR.0.
@@ -146,8 +147,10 @@ func copyReleasedState(t *testing.T, release releasedVersion) *releasedState {
 	s.check(err)
 	s.input = regexp.MustCompile(`http://127\.0\.0\.1:\d+`).ReplaceAllString(string(text), server.URL)
 	// This is the change log's upgrade step for a JWT provider without an audience.
-	const tokenPolicy = `"kind": "RoutePolicy", "metadata": {"name": "token",`
-	s.input = strings.Replace(s.input, tokenPolicy, tokenPolicy+` "annotations": {"chancery.dev/any-audience": "true"},`, 1)
+	if release.minor < 16 {
+		const tokenPolicy = `"kind": "RoutePolicy", "metadata": {"name": "token",`
+		s.input = strings.Replace(s.input, tokenPolicy, tokenPolicy+` "annotations": {"chancery.dev/any-audience": "true"},`, 1)
+	}
 	return s
 }
 
