@@ -101,12 +101,13 @@ func runNotingServer(ctx context.Context, args []string, in io.Reader, out, errs
 	defer env.Flush()
 	c, flags, err := root.Find(rest)
 	isServer.Store(err == nil && slices.Contains(servers, c.Name()))
+	env.RunsServer = isServer.Load()
 	if isServer.Load() && env.OwnsStderr {
 		defer surviveClosedOutput()()
 	}
 	err = cli.RejectRepeatedFlags(c, flags)
 	if err == nil {
-		err = execute(ctx, env, root, isServer.Load())
+		err = execute(ctx, env, root)
 	}
 	if err == nil {
 		return cli.ExitOK
@@ -130,13 +131,13 @@ func surviveClosedOutput() (undo func()) {
 }
 
 // execute runs the command. On a terminal, it shows progress for every command that ends by itself.
-func execute(ctx context.Context, env *cli.Env, root *cobra.Command, isServer bool) error {
-	if !isServer && cli.Interactive(env.Err) {
+func execute(ctx context.Context, env *cli.Env, root *cobra.Command) error {
+	if !env.RunsServer && cli.Interactive(env.Err) {
 		defer env.ShowProgress()()
 		root.SetOut(env.Out)
 		root.SetErr(env.Err)
 	}
-	if !isServer { // A server passes its streams to Envoy, and its log quotes the input.
+	if !env.RunsServer { // A server passes its streams to Envoy, and its log quotes the input.
 		env.EscapeControls()
 	}
 	return root.ExecuteContext(ctx)

@@ -52,7 +52,7 @@ var definitions = []*Definition{
 	address("bind-address", "0.0.0.0", "Address that every listener binds to. :: accepts IPv6 and IPv4.", func(s *Settings) *string { return &s.BindAddress }, "AMBASSADOR_ENVOY_BIND_ADDRESS"),
 	flag("disable-strict-label-selectors", "Attach a Mapping to a Host if the hostname or any label matches.", func(s *Settings) *bool { return &s.LooseLabelSelectors }, Variable{Name: "DISABLE_STRICT_LABEL_SELECTORS"}),
 
-	text("envoy", "", "Envoy binary `path`, or \"none\". If unset, PATH and the repository's .cache/venv are searched.", func(s *Settings) *string { return &s.Envoy }),
+	text("envoy", "", "Envoy binary `path`, or \"none\". If unset, PATH is searched, and then the source tree of a bin/chancery that make has built.", func(s *Settings) *string { return &s.Envoy }),
 	number("envoy-concurrency", "0", "Number of Envoy worker threads. 0 starts one per core.", 0, 1024, func(s *Settings) *int { return &s.EnvoyConcurrency }, Variable{Name: "ENVOY_CONCURRENCY"}),
 	number("envoy-base-id", "0", "Envoy's --base-id. 0 disables hot restart.", 0, 1<<30, func(s *Settings) *int { return &s.EnvoyBaseID }, Variable{Name: "AMBASSADOR_ENVOY_BASE_ID"}),
 	choice("envoy-log-level", "error", "Envoy's log level. Its debug and trace lines appear only if --log-level is debug too.", []string{"trace", "debug", "info", "warning", "error", "critical", "off"}, func(s *Settings) *string { return &s.EnvoyLogLevel }, Variable{"AMBASSADOR_DEBUG", debugEnvoy}),

@@ -2,6 +2,7 @@ package settings
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -84,15 +85,33 @@ func AddFlags(flags *pflag.FlagSet) {
 // Load returns the effective settings: flags first, then environment variables, then the settings file, then defaults.
 // The error joins one *Problem for each bad value or unknown key; it is a plain error when the file cannot be read.
 func Load(flags *pflag.FlagSet) (*Settings, error) {
+	return chosenFile(flags).load(flags)
+}
+
+// LoadForGateway is Load for the commands that run a gateway. Their working directory is the operator's, so its file can hold
+// every setting.
+func LoadForGateway(flags *pflag.FlagSet) (*Settings, error) {
+	file := chosenFile(flags)
+	file.isTrusted = true
+	return file.load(flags)
+}
+
+// LoadFile is Load with another file, such as a commit's version of it, or with none for "". dir is the directory for which
+// that file stands.
+func LoadFile(flags *pflag.FlagSet, path, dir string) (*Settings, error) {
+	return settingsFile{path: cmp.Or(path, os.DevNull), dir: dir, isTrusted: NamedFile(flags) != ""}.load(flags)
+}
+
+func (file settingsFile) load(flags *pflag.FlagSet) (*Settings, error) {
 	v := viper.New()
 	v.SetConfigType("yaml")
 	s := &Settings{origins: map[string]Origin{}}
-	lines, file, problems, err := s.readFile(v, flags)
+	lines, problems, err := s.readFile(v, flags, file)
 	if err != nil {
 		return nil, err
 	}
 	for _, d := range definitions {
-		o, err := find(v, d, flags, file, lines)
+		o, err := find(v, d, flags, file.path, lines)
 		if o.Value == "" && d.detect != nil {
 			o.Value = d.detect()
 		}
@@ -113,7 +132,7 @@ func (s *Settings) Origins() []Origin {
 	return all
 }
 
-// Warnings returns a diagnostic for each key of the settings file that has no value.
+// Warnings returns a diagnostic for each key of the settings file that has no value, or is ignored.
 func (s *Settings) Warnings() []snapshot.Diagnostic { return s.warnings }
 
 // yamlBooleans are the additional boolean words of YAML 1.1, which the settings file accepts as manifests do.
@@ -169,25 +188,19 @@ func flagText(f *pflag.Flag) string {
 	return f.Value.String()
 }
 
-// readFile merges the settings file into v. It returns the line of each key, the file's name and a problem for each unknown key.
-func (s *Settings) readFile(v *viper.Viper, flags *pflag.FlagSet) (lines map[string]int, file string, problems []error, err error) {
-	file, named := File, false
-	if env := os.Getenv("CHANCERY_CONFIG"); env != "" {
-		file, named = env, true
-	}
-	if f := flags.Lookup("config"); f != nil && f.Changed {
-		file, named = f.Value.String(), true
-	}
+// readFile merges the settings file into v. It returns the line of each key, and a problem for each unknown key.
+func (s *Settings) readFile(v *viper.Viper, flags *pflag.FlagSet, source settingsFile) (lines map[string]int, problems []error, err error) {
+	file := source.path
 	data, err := readLimited(file)
-	if errors.Is(err, fs.ErrNotExist) && !named {
-		return nil, "", nil, nil
+	if errors.Is(err, fs.ErrNotExist) && source.isOptional {
+		return nil, nil, nil
 	}
 	if err != nil {
-		return nil, file, nil, fmt.Errorf("settings file: %w", err)
+		return nil, nil, fmt.Errorf("settings file: %w", err)
 	}
 	entries, err := topLevelEntries(file, data)
 	if err != nil {
-		return nil, file, nil, err
+		return nil, nil, err
 	}
 	document := &snapshot.Object{Source: snapshot.Source{Position: snapshot.Position{File: file}}}
 	s.warnings = api.NullWarnings(document, "", string(data))
@@ -207,6 +220,10 @@ func (s *Settings) readFile(v *viper.Viper, flags *pflag.FlagSet) (lines map[str
 			continue
 		}
 		lines[k.Value] = k.Line
+		if forbidden := source.forbiddenUse(k.Value, entries[i+1]); forbidden != "" {
+			s.warnAboutIgnoredKey(flags, file, k, forbidden)
+			continue
+		}
 		if isInputFlag {
 			if err := setInputFlag(flags, k.Value, entries[i+1], at); err != nil {
 				problems = append(problems, err)
@@ -214,10 +231,10 @@ func (s *Settings) readFile(v *viper.Viper, flags *pflag.FlagSet) (lines map[str
 			continue
 		}
 		if err := v.MergeConfigMap(map[string]any{k.Value: definitions[known].fileValue(entries[i+1])}); err != nil {
-			return nil, file, nil, fmt.Errorf("settings file %s: %w", at, err)
+			return nil, nil, fmt.Errorf("settings file %s: %w", at, err)
 		}
 	}
-	return lines, file, problems, nil
+	return lines, problems, nil
 }
 
 // maxFileSize is the size limit of the settings file, in bytes.

@@ -25,6 +25,8 @@ type Env struct {
 	Out, Err io.Writer
 	// OwnsStderr is set if Err is the standard error of the process.
 	OwnsStderr bool
+	// RunsServer is set for the commands that run a gateway or a part of it.
+	RunsServer bool
 	// Version is the release of Chancery.
 	Version string
 	// Settings is nil until the flags have been parsed.

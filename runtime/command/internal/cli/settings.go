@@ -1,9 +1,7 @@
 package cli
 
 import (
-	"cmp"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -16,7 +14,11 @@ import (
 // LoadSettings reads the settings before every command.
 func (env *Env) LoadSettings(c *cobra.Command, _ []string) error {
 	env.NoteUnreadSettings(c, ".", settings.File)
-	s, err := settings.Load(c.Flags())
+	load := settings.Load
+	if env.RunsServer {
+		load = settings.LoadForGateway
+	}
+	s, err := load(c.Flags())
 	if err != nil {
 		return &Status{Code: ExitUsage, Err: err}
 	}
@@ -32,14 +34,9 @@ func (env *Env) WarnAboutSettings(s *settings.Settings) {
 	}
 }
 
-// NamedSettingsFile returns the settings file that the user has chosen, or "".
-func NamedSettingsFile(c *cobra.Command) string {
-	return cmp.Or(c.Flag("config").Value.String(), os.Getenv("CHANCERY_CONFIG"))
-}
-
 // NoteUnreadSettings names the settings files other than read, in the working directory and in the root of a path's repository.
 func (env *Env) NoteUnreadSettings(c *cobra.Command, path, read string) {
-	if NamedSettingsFile(c) != "" {
+	if settings.NamedFile(c.Flags()) != "" {
 		return
 	}
 	root, _ := find.Below(".", find.Root(path))

@@ -2,7 +2,6 @@ package discover
 
 import (
 	"cmp"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -26,18 +25,16 @@ func (in *Reader) loadSettings(c *cobra.Command, _ []string) (err error) {
 	path := cmp.Or(cmp.Or(in.Paths...), ".")
 	root, _ := find.Below(".", find.Root(path))
 	file := filepath.Join(root, settings.File)
-	hasOtherFile := cli.NamedSettingsFile(c) != "" || find.Exists(settings.File)
+	hasOtherFile := settings.NamedFile(c.Flags()) != "" || find.Exists(settings.File)
 	if !in.Discovers || hasOtherFile || !find.Exists(file) {
-		in.settingsFile = cli.NamedSettingsFile(c)
+		in.settingsFile = settings.NamedFile(c.Flags())
 		in.NoteUnreadSettings(c, path, settings.File)
 		in.Settings, err = settings.Load(c.Flags())
 		return err
 	}
 	in.settingsFile, in.settingsDir = file, root
 	in.NoteUnreadSettings(c, path, file)
-	err = UseSettings(in.Session, c, file, root)
-	c.Flag("config").Changed = false // With --config, the file's paths would start elsewhere in a suggested command.
-	return err
+	return UseSettings(in.Session, c, file, root)
 }
 
 // UseSettings gives a session the result of LoadFile, with its input flags.
@@ -53,17 +50,11 @@ func UseSettings(sess *session.Session, c *cobra.Command, file, dir string) (err
 
 // LoadFile returns the settings with a file, or with none for "". The paths of rules in that file start at dir.
 func LoadFile(flags *pflag.FlagSet, file, dir string) (*settings.Settings, error) {
-	if err := flags.Set("config", os.DevNull); err != nil {
-		return nil, err
-	}
-	withoutFile, err := settings.Load(flags)
+	withoutFile, err := settings.LoadFile(flags, "", dir)
 	if err != nil || file == "" {
 		return withoutFile, err
 	}
-	if err := flags.Set("config", file); err != nil {
-		return nil, err
-	}
-	s, err := settings.Load(flags)
+	s, err := settings.LoadFile(flags, file, dir)
 	if err != nil {
 		return nil, err
 	}
@@ -72,6 +63,9 @@ func LoadFile(flags *pflag.FlagSet, file, dir string) (*settings.Settings, error
 		if !withoutFile.IsSet(name) {
 			*value = strings.Join(startingAt(dir, load.List(*value)), ",")
 		}
+	}
+	if !withoutFile.IsSet("state-dir") && s.IsSet("state-dir") && s.StateDir != "" {
+		s.StateDir = startingAt(dir, []string{s.StateDir})[0]
 	}
 	return s, nil
 }

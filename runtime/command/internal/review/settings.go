@@ -3,11 +3,11 @@ package review
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/discover"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/checkout"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/find"
@@ -30,6 +30,7 @@ func (r *reviewer) loadSettings(ctx context.Context) error {
 	r.proposedSources = r.policySources
 	r.modules, r.proposedModules = r.sess.Settings.Modules, r.sess.Settings.Modules
 	if len(r.changedFiles(ctx, file)) == 0 {
+		r.warnAboutIgnoredKeys(file)
 		return nil
 	}
 	if err := r.rejectEditedLinks(file); err != nil {
@@ -56,10 +57,20 @@ func (r *reviewer) loadSettings(ctx context.Context) error {
 	return nil
 }
 
+// warnAboutIgnoredKeys names the working tree's file, because the tip's equal copy is temporary.
+func (r *reviewer) warnAboutIgnoredKeys(file string) {
+	for _, d := range r.sess.Settings.Warnings() {
+		if d.Code == settings.CodeIgnoredKey {
+			d.Position.File = file
+			fmt.Fprintln(r.sess.Err, d)
+		}
+	}
+}
+
 // settingsFile returns the settings file or "", and the directory at which its paths start. In a subdirectory without such a
 // file, that of the repository's root applies, because the review would otherwise pass without the guardrails.
 func (r *reviewer) settingsFile() (file, dir string) {
-	if named := cli.NamedSettingsFile(r.command); named != "" {
+	if named := settings.NamedFile(r.command.Flags()); named != "" {
 		return named, "."
 	}
 	for _, tree := range []*checkout.Tree{r.tip, {Dir: r.repository.Root}} {

@@ -7,10 +7,10 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/checkout"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/classify"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/find"
+	"github.com/chancery-gateway/chancery/runtime/internal/settings"
 )
 
 // This file selects the edits outside a sparse checkout that are gaps. Its files start at the root of the repository.
@@ -34,7 +34,7 @@ func (r *reviewer) withoutHarmlessEdits(ctx context.Context, head *checkout.Tree
 	}
 	readers := classify.NewReaders(after)
 	named := slices.Concat(r.sess.Input.With, r.Values, r.Tests, r.sess.Input.PolicySources)
-	named = append(named, r.modules, r.proposedModules, cli.NamedSettingsFile(r.command))
+	named = append(named, r.modules, r.proposedModules, settings.NamedFile(r.command.Flags()))
 	return slices.DeleteFunc(edited, func(file string) bool {
 		if !r.mayBeInput(file) {
 			return !readers.GeneratesFrom(file)

@@ -21,7 +21,13 @@ const operatorFile = "operator.token"
 
 // OperatorToken reads from the state directory the bearer token for requests that change a running Chancery.
 func OperatorToken(stateDir string) (string, error) {
-	text, err := os.ReadFile(filepath.Join(stateDir, operatorFile))
+	// A repository can supply the state directory, with a link to any file.
+	root, err := os.OpenRoot(stateDir)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = root.Close() }()
+	text, err := root.ReadFile(operatorFile)
 	if err != nil {
 		return "", err
 	}
