@@ -28,6 +28,8 @@ type Field struct {
 	// Path has the JSON names below spec, separated by dots.
 	Path  string
 	Class FieldClass
+	// KeepsStrangersOut is set for a guard that can reject every unknown client. A deny list and a rate limit cannot.
+	KeepsStrangersOut bool
 	// Secrets are the paths of the SecretRefs below the field, through any lists.
 	Secrets []string
 	// Supplies are the fields of the Rego document input.route that the field can set.

@@ -97,6 +97,7 @@ func TestRejectionSaysHowToGoOn(t *testing.T) {
 		"dry run of an invalid guard":  {object: invalid, dryRun: true},
 		"dry run of an invalid Tenant": {object: ownObject("Tenant", "", "owner: o, namespaces: [a], host: a"), dryRun: true},
 		"dropped null in a guard":      {object: ownObject("RoutePolicy", "namespace: shop, "+droppedNull, target), want: unguardedAdvice},
+		"invalid deny list":            {object: policy(target + "ipDeny: [x]"), want: unguardedAdvice},
 		"update of a guard":            {object: invalid, old: policy(target + "ipAllow: [192.0.2.1]")},
 		"guard without targets":        {object: policy("ipDeny: [x]")},
 		"only settings":                {object: policy(target + "timeouts: {request: x}")},

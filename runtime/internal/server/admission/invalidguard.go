@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/salvage"
 	"github.com/chancery-gateway/chancery/runtime/internal/server/webhook"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -15,9 +16,9 @@ import (
 const storedAdvice = "the RoutePolicy is stored despite its errors, because its targets would otherwise be served without its guards; " +
 	"until you correct it, they are guarded by its valid parts or respond with 503"
 
-// isNewGuard is false for an update, whose stored version keeps guarding, and for a dry run, which stores no route either.
+// isNewGuard reports whether the request creates a RoutePolicy whose rejection would leave its targets open to strangers.
 func isNewGuard(q *admissionRequest) bool {
-	return q.Operation == "CREATE" && !q.DryRun && isGuardWithTargets(q.Object)
+	return salvage.ShowsAccessGuard(newPolicyWithTargets(q))
 }
 
 // storeInvalidGuard turns the rejection of a new guard into warnings, if the gateway limits the effect of its errors to its targets.
