@@ -269,6 +269,7 @@ func TestBrakeAdmitsRoutePoliciesThatAddAGuard(t *testing.T) {
 	secret := "{apiVersion: v1, kind: Secret, metadata: {name: users, namespace: app}, stringData: {.htpasswd: 'a:{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g='}}\n"
 	stored := policy("h", "basicAuth: {secretRef: {name: users}}")
 	reviewWithBrake(t, join(routes, secret, stored), "UPDATE", policy("h", login), stored, 1, "CH-RUN-030")
+	reviewWithBrake(t, join(routes, secret, stored), "UPDATE", policy("h", login), stored, 1, "apply Secret/app/absent first")
 }
 
 func TestBrakeCoversTheDeletionOfAPolicy(t *testing.T) {

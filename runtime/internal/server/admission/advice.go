@@ -1,10 +1,10 @@
 package admission
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/salvage"
 	"github.com/chancery-gateway/chancery/runtime/internal/server/webhook"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -22,13 +22,20 @@ const (
 // addAdvice explains the effect of a rejection on the rest of a sync.
 func (r *admissionResponse) addAdvice(q *admissionRequest) {
 	r.dropFollowUps()
-	switch {
-	case r.Allowed:
-	case q.DryRun && !r.invalid:
+	if r.Allowed {
+		return
+	}
+	if q.DryRun && !r.invalid {
 		r.Status.Message += "\n" + orderAdvice
-	case isNewGuard(q):
+	}
+	policy := newPolicyWithTargets(q)
+	if policy == nil {
+		return
+	}
+	// A policy that is not stored closes no route.
+	r.Warnings = slices.DeleteFunc(r.Warnings, func(text string) bool { return slices.Contains(r.closures, text) })
+	if salvage.ShowsAccessGuard(policy) || mayFilter(policy) {
 		r.Status.Message += "\n" + unguardedAdvice
-		r.Warnings = slices.DeleteFunc(r.Warnings, func(text string) bool { return slices.Contains(r.closures, text) })
 	}
 }
 
@@ -66,37 +73,30 @@ func isOfPlatformPolicy(d *snapshot.Diagnostic) bool {
 	return d.Policy != "" && !strings.Contains(d.Policy, "/")
 }
 
-// isGuardWithTargets reports whether a document, which may be invalid, is a RoutePolicy that selects the targets of a guard.
-func isGuardWithTargets(document []byte) bool {
-	o, _ := readVersion(document)
-	spec, _ := o.content["spec"].(map[string]any)
-	var hasTarget, hasGuard bool
-	for name := range spec {
-		class := likelyClass(name)
-		hasTarget = hasTarget || class == v1alpha1.ClassTarget
-		hasGuard = hasGuard || class == v1alpha1.ClassGuard
+// newPolicyWithTargets returns the RoutePolicy that a request creates, which may be invalid, if it selects its own targets.
+// It returns nil for an update, whose stored version keeps guarding, and for a dry run, which stores no route either.
+func newPolicyWithTargets(q *admissionRequest) jsonObject {
+	if q.Operation != "CREATE" || q.DryRun {
+		return nil
 	}
-	for key := range o.Metadata.Annotations {
-		hasGuard = hasGuard || api.MeansAllowLists(key)
+	o := parseObject(q.Object)
+	if o["kind"] != v1alpha1.KindRoutePolicy.Kind {
+		return nil
 	}
-	response, _ := spec["response"].(map[string]any)
-	blocks := strings.HasPrefix(fmt.Sprint(response["status"]), "4") // such as 403 for /metrics
-	hasGuard = hasGuard || blocks
-	return o.content["kind"] == v1alpha1.KindRoutePolicy.Kind && hasTarget && hasGuard
+	for name := range specOf(o) {
+		if api.DidYouMean(name, v1alpha1.FieldNames(v1alpha1.ClassTarget)) != "" {
+			return o
+		}
+	}
+	return nil
 }
 
-// likelyClass returns the class of a RoutePolicy's field, which may be a typo such as "ipAlow". Any other name could be a guard.
-func likelyClass(name string) v1alpha1.FieldClass {
-	classes := []v1alpha1.FieldClass{v1alpha1.ClassTarget, v1alpha1.ClassGuard, v1alpha1.ClassExemption, v1alpha1.ClassStrictSetting, v1alpha1.ClassTrafficSetting}
-	for _, class := range classes {
-		if slices.Contains(v1alpha1.FieldNames(class), name) {
-			return class
+// mayFilter reports whether a RoutePolicy has any field of a guard, which can be a deny list or a rate limit.
+func mayFilter(policy jsonObject) bool {
+	for name := range specOf(policy) {
+		if api.DidYouMean(name, v1alpha1.FieldNames(v1alpha1.ClassGuard)) != "" {
+			return true
 		}
 	}
-	for _, class := range classes {
-		if api.DidYouMean(name, v1alpha1.FieldNames(class)) != "" {
-			return class
-		}
-	}
-	return v1alpha1.ClassGuard
+	return false
 }

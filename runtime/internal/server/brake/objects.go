@@ -6,9 +6,11 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	policy "github.com/chancery-gateway/chancery/policies/api"
+	"github.com/chancery-gateway/chancery/runtime/internal/input/references"
 	"github.com/chancery-gateway/chancery/runtime/internal/modules"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
@@ -110,7 +112,24 @@ func (b *Brake) reviewChange(ctx context.Context, live, next *snapshot.Snapshot,
 	if o.GroupKind() == policy.KindPolicy {
 		help = reportAdvice + "; " + help
 	}
+	if missing := missingSecrets(o, next); len(missing) > 0 {
+		help = "apply " + strings.Join(missing, " and ") + " first, or the routes respond with 503; " + help
+	}
 	return new(o.About(snapshot.Error, codeHeld, "", "the "+action+" "+b.describe(m), help)), nil
+}
+
+// missingSecrets returns the Secrets that a RoutePolicy names and that the snapshot lacks.
+func missingSecrets(o *snapshot.Object, s *snapshot.Snapshot) (names []string) {
+	if o.GroupKind() != v1alpha1.KindRoutePolicy {
+		return nil
+	}
+	for _, r := range references.Of(o) {
+		isMissing := r.To.GroupKind() == snapshot.KindSecret && s.Get(snapshot.KindSecret, r.To.Namespace, r.To.Name) == nil
+		if isMissing && !slices.Contains(names, r.To.String()) {
+			names = append(names, r.To.String())
+		}
+	}
+	return names
 }
 
 // measureTranslator returns nil unless the Translator has inline Rego that loads. The gateway measures other sources once it has
