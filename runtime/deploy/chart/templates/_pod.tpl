@@ -15,6 +15,7 @@ metadata:
   labels:
     {{- toYaml (merge (dict) (default dict $.Values.podLabels) .labels) | nindent 4 }}
     {{- if $webhook }}
+    {{- /* After a rollback, the webhook Service of 0.16.0 selects this label. */}}
     chancery.dev/webhook: secret-path
     {{- end }}
   annotations:
@@ -212,7 +213,8 @@ spec:
     {{- end }}
     {{- with $.Values.readinessProbe }}
     readinessProbe:
-      httpGet: {path: /ambassador/v0/check_ready, port: admin}
+      {{- /* The lead is the time that the kubelet needs to notice a failure, with Kubernetes' defaults for omitted fields. */}}
+      httpGet: {path: "/ambassador/v0/check_ready?lead={{ mul (default 10 .periodSeconds) (default 3 .failureThreshold) | add1 }}s", port: admin}
       {{- toYaml . | nindent 6 }}
     {{- end }}
     {{- with $.Values.lifecycle }}

@@ -25,6 +25,8 @@ type Probe func(ctx context.Context) (ok bool, why string)
 type Options struct {
 	// Alive and Ready answer check_alive and check_ready.
 	Alive, Ready Probe
+	// Shutdown can be nil.
+	Shutdown *Shutdown
 	// Overview returns the content of the diagnostics page, as a value for encoding/json; Page shows it to people.
 	Overview func(ctx context.Context) any
 	Page     http.Handler
@@ -42,7 +44,7 @@ type Options struct {
 func New(o Options) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /ambassador/v0/check_alive", probe(o.Alive))
-	mux.HandleFunc("GET /ambassador/v0/check_ready", probe(o.Ready))
+	mux.HandleFunc("GET /ambassador/v0/check_ready", o.serveReadiness)
 	overview := func(w http.ResponseWriter, r *http.Request) {
 		if !wantsJSON(r) {
 			o.Page.ServeHTTP(w, r)
