@@ -25,7 +25,7 @@ func (c *Compiler) attachPolicies(x *compilation) {
 	x.linked.Program, x.linked.Requests = c.targets.CloseStreams(r.Program, r.Requests, r.ClosedChains)
 	x.Counts.Attached = r.Attached
 	x.linked.Diagnostics = append(slices.Clip(x.linked.Diagnostics), r.Diagnostics...)
-	c.reportHiddenAddresses(x)
+	c.reportBalancerWarnings(x)
 }
 
 func (c *Compiler) guardWasmRoutes(x *compilation) {

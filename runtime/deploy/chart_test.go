@@ -168,7 +168,9 @@ func TestAPIServerAcceptsChart(t *testing.T) {
 
 func TestChartRejectsInvalidValues(t *testing.T) {
 	for values, want := range map[string]string{
-		`{replicaCount: three}`:                                                           "replicaCount",
+		`{replicaCount: three}`: "replicaCount",
+		`{service: {annotations: {metallb.io/allow-shared-ip: a}}}`:                       "set service/externalTrafficPolicy",
+		`{service: {annotations: {lbipam.cilium.io/sharing-key: a}}}`:                     "set service/externalTrafficPolicy",
 		`{service: {type: External}}`:                                                     "service/type",
 		`{service: {ports: [{name: http, port: 80}]}}`:                                    "targetPort",
 		`{env: {AMBASSADOR_ID: [a]}}`:                                                     "AMBASSADOR_ID",

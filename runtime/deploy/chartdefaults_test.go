@@ -21,6 +21,9 @@ func TestChartDefaults(t *testing.T) {
 		local       = `"externalTrafficPolicy":"Local"`
 		noPolicy    = "!externalTrafficPolicy"
 		poolPolicy  = `{\"p\":{\"externalTrafficPolicy\":\"`
+		isDefault   = `"chancery.dev/default-traffic-policy":"true"`
+		aws         = "service.beta.kubernetes.io/aws-load-balancer-"
+		proxied     = aws + "proxy-protocol: '*'"
 		period      = `"terminationGracePeriodSeconds":`
 		http, https = "{name: http, port: 80, targetPort: 8080", "{name: https, port: 443, targetPort: 8080"
 	)
@@ -28,6 +31,14 @@ func TestChartDefaults(t *testing.T) {
 		{"{}", "Service", "chancery", local},
 		{"service: {gatewaysOnly: true}", "Service", "chancery", `\"externalTrafficPolicy\":\"Local\" !` + local},
 		{"service: {externalTrafficPolicy: Cluster}", "Service", "chancery", `"externalTrafficPolicy":"Cluster"`},
+		{"{}", "Service", "chancery", isDefault},
+		{"service: {externalTrafficPolicy: Local, annotations: {" + proxied + "}}", "Service", "chancery", local + " !" + isDefault},
+		{"service: {annotations: {" + proxied + "}}", "Service", "chancery", `"externalTrafficPolicy":"Cluster" \"externalTrafficPolicy\":\"Local\" ` + isDefault},
+		{"service: {annotations: {" + aws + "target-group-attributes: proxy_protocol_v2.enabled=true}}", "Service", "chancery", `"externalTrafficPolicy":"Cluster"`},
+		{"service: {annotations: {" + proxied + ", " + aws + "nlb-target-type: ip}}", "Service", "chancery", local},
+		{"service: {gatewaysOnly: true, annotations: {" + proxied + "}}", "Service", "chancery", `\"externalTrafficPolicy\":\"Local\" ` + isDefault},
+		{"service: {externalTrafficPolicy: Local, annotations: {metallb.io/allow-shared-ip: a}}", "Service", "chancery", local},
+		{"{mode: split, pools: {p: {service: {externalTrafficPolicy: Local}}}}", "Service", "chancery", `default-traffic-policy\":null`},
 		{"service: {type: NodePort}", "Service", "chancery", noPolicy},
 		{"service: {type: ClusterIP}", "Service", "chancery", noPolicy},
 		{"{replacesEmissary: true, fullnameOverride: chancery}", "Service", "chancery", noPolicy},
@@ -36,6 +47,8 @@ func TestChartDefaults(t *testing.T) {
 		{"{mode: split, service: {type: NodePort, externalTrafficPolicy: Cluster}, pools: {p: {service: {type: LoadBalancer}}}}", "Service", "chancery", "!Local"},
 
 		{"{}", "Deployment", "chancery", period + `65 "CHANCERY_SHUTDOWN_DELAY","value":"30s" topology.kubernetes.io/zone","when kubernetes.io/hostname`},
+		{"{}", "Deployment", "chancery", "check_ready?lead=10s"},
+		{"readinessProbe: {periodSeconds: 5, failureThreshold: 2}", "Deployment", "chancery", "check_ready?lead=11s"},
 		{"terminationGracePeriodSeconds: 45", "Deployment", "chancery", period + "65"},
 		{"terminationGracePeriodSeconds: 600", "Deployment", "chancery", period + "600"},
 		{"env: {CHANCERY_SHUTDOWN_GRACE: 2m}", "Deployment", "chancery", period + "155"},

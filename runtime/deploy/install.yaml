@@ -158,6 +158,7 @@ spec:
     rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
   template:
     metadata:
+      # After a rollback, the webhook Service of 0.16.0 selects the second label.
       labels: {app.kubernetes.io/name: chancery, chancery.dev/webhook: secret-path}
       annotations:
         prometheus.io/scrape: "true"
@@ -186,7 +187,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
       - name: chancery
-        image: chancery:0.16.0-dev
+        image: chancery:0.17.0-dev
         args: [entrypoint, --shutdown-delay=30s, --shutdown-grace=30s, --state-dir=/var/lib/chancery]
         env:
         - name: AMBASSADOR_NAMESPACE
@@ -222,7 +223,8 @@ spec:
           failureThreshold: 30
           periodSeconds: 2
         readinessProbe:
-          httpGet: {path: /ambassador/v0/check_ready, port: admin}
+          # A stopping pod passes this probe until the lead before its shutdown delay ends. The lead must exceed three periods.
+          httpGet: {path: "/ambassador/v0/check_ready?lead=10s", port: admin}
           periodSeconds: 3
           timeoutSeconds: 2
         livenessProbe:
@@ -263,9 +265,11 @@ metadata:
   name: chancery
   namespace: chancery
   labels: {app.kubernetes.io/name: chancery, app.kubernetes.io/component: ambassador-service}
+  # Lets Chancery choose the policy Cluster for a Gateway whose load balancer needs it.
+  annotations: {chancery.dev/default-traffic-policy: "true"}
 spec:
   type: LoadBalancer
-  # Keeps the client's address. Remove this field if you change the type.
+  # Keeps the client's address. Remove this field if you change the type, or add AWS's PROXY protocol with instance targets.
   externalTrafficPolicy: Local
   selector: {app.kubernetes.io/name: chancery}
   ports:
@@ -290,8 +294,7 @@ metadata:
   namespace: chancery
   labels: {app.kubernetes.io/name: chancery}
 spec:
-  # During a rollout, pods of 0.15.0 would reject the webhook's secret path.
-  selector: {app.kubernetes.io/name: chancery, chancery.dev/webhook: secret-path}
+  selector: {app.kubernetes.io/name: chancery}
   ports:
   - {name: webhook, port: 443, targetPort: webhook}
 ---

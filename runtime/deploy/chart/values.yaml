@@ -235,8 +235,8 @@ service:
   loadBalancerIP: ""
   # The client CIDR ranges that the load balancer admits. An empty list admits all.
   loadBalancerSourceRanges: []
-  # If it is empty, a LoadBalancer gets Local, which keeps the client's address, except with replacesEmissary.
-  # See docs/reference/gateway-services.md.
+  # If it is empty, a LoadBalancer gets Local, which keeps the client's address, except with replacesEmissary, or with AWS's PROXY
+  # protocol and instance targets. It is required beside an annotation that shares the address. See docs/reference/gateway-services.md.
   externalTrafficPolicy: ""
   # ClientIP sends the connections of one client address to the same pod.
   sessionAffinity: ""

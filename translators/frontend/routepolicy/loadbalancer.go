@@ -7,14 +7,22 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/balancer"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-var codeNodeAddress = snapshot.Notice.Code("CH-ATTACH-105", "Address guards may see a node's address",
-	"The Gateway's load balancer has externalTrafficPolicy: Cluster, with which kube-proxy replaces the client's address with a node's. "+
-		"A rule for a private range, such as 10.0.0.0/8, then allows every client.",
-	"Ask the platform team to keep the client's address. It can set the chart value service.externalTrafficPolicy to Local, or give the "+
-		"Gateway the client setting trustedProxies or proxyProtocol.")
+var (
+	codeNodeAddress = snapshot.Notice.Code("CH-ATTACH-105", "Address guards may not see the client's address",
+		"The Gateway's load balancer replaces the client's address with its own, or has externalTrafficPolicy: Cluster, with which "+
+			"kube-proxy replaces it with a node's. A rule for a private range, such as 10.0.0.0/8, then allows every client.",
+		"Ask the platform team to keep the client's address. It can set the chart value service.externalTrafficPolicy to Local, or give the "+
+			"Gateway the client setting trustedProxies or proxyProtocol. An AWS Network Load Balancer with IP targets needs the target "+
+			"group attribute preserve_client_ip.enabled=true instead of Local.")
+	codePublicClass = snapshot.Notice.Code("CH-ATTACH-114", "An internal Gateway has a public load balancer",
+		"The Gateway's Service has GKE's annotation for an internal load balancer, and an external loadBalancerClass. GKE then ignores "+
+			"the annotation. Kubernetes cannot change a Service's class, and Chancery does not replace the Service, because its address would change.",
+		"Delete the Service. Chancery creates it again without the class, and with a new, private address.")
+)
 
 // serviceExposure has the fields of a Service, or of an EnvoyProxy's envoyService, that decide how clients reach it.
 type serviceExposure struct {
@@ -46,25 +54,63 @@ func (f *FrontEnd) mainService(v *snapshot.View) *snapshot.Object {
 	return nil
 }
 
-// HiddenAddresses warns about each Gateway or ListenerSet with an address guard whose load balancer hides the client's address.
-func (f *FrontEnd) HiddenAddresses(s *snapshot.Snapshot, p *ir.Program) (warnings []snapshot.Diagnostic) {
+// BalancerWarnings warns about each Gateway or ListenerSet whose load balancer defeats its restrictions.
+func (f *FrontEnd) BalancerWarnings(s *snapshot.Snapshot, p *ir.Program) (warnings []snapshot.Diagnostic) {
 	v := snapshot.NewView(s)
-	reported := map[snapshot.Ref]bool{}
+	type subject struct {
+		ref  snapshot.Ref
+		code *snapshot.Code
+	}
+	reported := map[subject]bool{}
+	warn := func(ref snapshot.Ref, code *snapshot.Code, message, help string) {
+		if o := v.Get(ref.GroupKind(), ref.Namespace, ref.Name); o != nil && !reported[subject{ref, code}] {
+			reported[subject{ref, code}] = true
+			warnings = append(warnings, o.About(snapshot.Warning, code, "", message, help))
+		}
+	}
 	for _, port := range p.Listeners {
-		if port.ProxyProtocol || port.UDP || !api.HasListeners(cmp.Or(port.Origins...).GroupKind()) {
+		owner := cmp.Or(port.Origins...)
+		if !api.HasListeners(owner.GroupKind()) {
 			continue
 		}
-		if e := f.exposureOf(port, v); e.Type != "LoadBalancer" || e.ExternalTrafficPolicy == "Local" {
+		e := f.exposureOf(port, v)
+		if e.Type != "LoadBalancer" {
+			continue
+		}
+		service := balancer.Service{Class: e.LoadBalancerClass, Annotations: e.Annotations}
+		if port.Service != "" && service.HasPublicGKEClass() && service.AsksGKEForInternal() {
+			message := "it asks for an internal load balancer, but its Service " + f.options.Namespace + "/" + port.Service +
+				" has the loadBalancerClass " + service.Class + ", so its address is public"
+			warn(owner, codePublicClass, message, codePublicClass.Cure)
+		}
+		message, help := hiddenAddress(service, e.ExternalTrafficPolicy)
+		if message == "" || port.ProxyProtocol || port.UDP {
 			continue
 		}
 		for _, ref := range parentsGuardedByPeer(port, p) {
-			if o := v.Get(ref.GroupKind(), ref.Namespace, ref.Name); o != nil && !reported[ref] {
-				const message = "its load balancer has externalTrafficPolicy: Cluster, so the address guards of its routes may see a node instead of the client"
-				reported[ref], warnings = true, append(warnings, o.About(snapshot.Warning, codeNodeAddress, "", message, codeNodeAddress.Cure))
-			}
+			warn(ref, codeNodeAddress, message, help)
 		}
 	}
 	return warnings
+}
+
+// hiddenAddress returns why a load balancer hides the client's address and how to keep it, or "".
+func hiddenAddress(service balancer.Service, trafficPolicy string) (message, help string) {
+	const seesBalancer = ", so the address guards of its routes may see the load balancer instead of the client"
+	const proxyProtocol = "turn on the PROXY protocol in both the load balancer and the Gateway's client settings"
+	switch {
+	case service.ReplacesAddressInNLB():
+		return "its AWS load balancer lacks preserve_client_ip.enabled=true" + seesBalancer,
+			"add that attribute to the annotation service.beta.kubernetes.io/aws-load-balancer-target-group-attributes, or " + proxyProtocol
+	case service.IsClassicELB():
+		return "its Service has AWS's annotations but selects no Network Load Balancer" + seesBalancer,
+			"use a Network Load Balancer, or " + proxyProtocol
+	case trafficPolicy != "Local" && !service.TargetsPods():
+		return "its load balancer has externalTrafficPolicy: Cluster, so the address guards of its routes may see a node instead of the client",
+			"ask the platform team to set the chart value service.externalTrafficPolicy to Local, or give the Gateway the client setting " +
+				"trustedProxies or proxyProtocol"
+	}
+	return "", ""
 }
 
 // parentsGuardedByPeer returns the Gateways and ListenerSets of a port whose guards test the address of the connection's peer.

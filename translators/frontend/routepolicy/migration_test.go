@@ -292,7 +292,19 @@ func TestLoadBalancerThatHidesTheClientIsReported(t *testing.T) {
 	hiding := mainService("type: LoadBalancer")
 	http := edge(httpListener, "")
 	tcp := edge(tcpListener, "")
+	onAWS := func(policy string, annotations ...string) string {
+		metadata := "annotations: {service.beta.kubernetes.io/aws-load-balancer-" + strings.Join(annotations, ", service.beta.kubernetes.io/aws-load-balancer-") + "}, labels:"
+		return strings.Replace(mainService("type: LoadBalancer, externalTrafficPolicy: "+policy), "labels:", metadata, 1) + http + guardedRoute("HTTPRoute", allowList)
+	}
+	const seesBalancer = ", so the address guards of its routes may see the load balancer instead of the client"
+	const replaced = "Gateway edge: its AWS load balancer lacks preserve_client_ip.enabled=true" + seesBalancer
 	expectDiagnostics(t, "CH-ATTACH-105", nil, []diagnosticCase{
+		{"IP targets", onAWS("Local", "type: external", "nlb-target-type: ip"), replaced},
+		{"IP targets that keep the address", onAWS("Cluster", "nlb-target-type: ip", "target-group-attributes: preserve_client_ip.enabled=true"), ""},
+		{"instance targets", onAWS("Local", "scheme: internal"), ""},
+		{"instance targets that replace it", onAWS("Local", "target-group-attributes: preserve_client_ip.enabled=false"), replaced},
+		{"the in-tree NLB", onAWS("Local", "type: nlb", "internal: 'true'"), ""},
+		{"Classic", onAWS("Local", "internal: 'true'"), "Gateway edge: its Service has AWS's annotations but selects no Network Load Balancer" + seesBalancer},
 		{"list of a route", hiding + http + guardedRoute("HTTPRoute", allowList), warning},
 		{"list of the Module resource", hiding + http + route("HTTPRoute", "edge") + module("ip_allow: [{remote: 10.0.0.0/8}]"), warning},
 		{"no list", hiding + http + route("HTTPRoute", "edge"), ""},

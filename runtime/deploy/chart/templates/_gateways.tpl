@@ -38,6 +38,31 @@ chancery.dev/udp-ports: {{ uniq $ports | join "," | quote }}
 {{- end -}}
 
 {{- /*
+"true" if annotations select AWS's PROXY protocol with instance targets. The load balancer then sends that header to kube-proxy's
+health port too, so no node passes the health check of Local. The package snapshot/balancer has the same rule for Gateways.
+*/ -}}
+{{- define "chancery.sendsProxyHeaderToNodes" -}}
+{{- $aws := "service.beta.kubernetes.io/aws-load-balancer-" -}}
+{{- $sendsHeader := or (get . (print $aws "proxy-protocol")) (get . (print $aws "proxy-protocol-per-target-group")) -}}
+{{- range $key, $value := . -}}
+  {{- if and (hasPrefix (print $aws "target-group-attributes") $key) (contains "proxy_protocol_v2.enabled=true" (lower (toString $value))) -}}
+    {{- $sendsHeader = true -}}
+  {{- end -}}
+{{- end -}}
+{{- $targetsPods := or (eq (toString (get . (print $aws "nlb-target-type"))) "ip") (eq (toString (get . (print $aws "type"))) "nlb-ip") -}}
+{{- if and $sendsHeader (not $targetsPods) }}true{{ end -}}
+{{- end -}}
+
+{{- /* Fails if a Service with the default Local shares its address: (list VALUES_PATH ANNOTATIONS). Neither policy is safe to assume. */ -}}
+{{- define "chancery.rejectSharedAddress" -}}
+{{- range $key := list "metallb.io/allow-shared-ip" "metallb.universe.tf/allow-shared-ip" "lbipam.cilium.io/sharing-key" "io.cilium/lb-ipam-sharing-key" -}}
+  {{- if get (default dict (last $)) $key -}}
+    {{- fail (printf "%s.annotations has %s, so set %s.externalTrafficPolicy. Local keeps the client's address, but shares an address only with Services that select the same pods. Cluster shares it with any Service, but IP allowlists then see a node's address." (first $) $key (first $)) -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{- /*
 The "service" values that apply to the chart's own Services, as YAML. With gatewaysOnly, the load balancer's settings move into an
 annotation, from which Chancery copies them to the Services of Gateways.
 */ -}}
@@ -47,7 +72,22 @@ annotation, from which Chancery copies them to the Services of Gateways.
   {{- fail (printf "service.loadBalancerSourceRanges cannot restrict a Service of the type %s. Set service.type=LoadBalancer, or remove the ranges." $service.type) -}}
 {{- end -}}
 {{- if not $service.externalTrafficPolicy -}}
-  {{- $_ := set $service "externalTrafficPolicy" (include "chancery.defaultTrafficPolicy" (list . $service.type)) -}}
+  {{- $policy := include "chancery.defaultTrafficPolicy" (list . $service.type) -}}
+  {{- $annotations := default dict $service.annotations -}}
+  {{- if and $policy (not $service.gatewaysOnly) -}}
+    {{- include "chancery.rejectSharedAddress" (list "service" $annotations) -}}
+    {{- if include "chancery.sendsProxyHeaderToNodes" $annotations -}}
+      {{- /* A Gateway's Service has its own annotations, so it keeps the usual default. */ -}}
+      {{- $_ := merge $annotations (dict "chancery.dev/gateway-service" (toJson (dict "externalTrafficPolicy" $policy))) -}}
+      {{- $policy = "Cluster" -}}
+    {{- end -}}
+  {{- end -}}
+  {{- /* This lets Chancery choose Cluster for a Gateway's Service. */ -}}
+  {{- if and (include "chancery.gatewayServices" .) (not (include "chancery.replacesEmissary" .)) -}}
+    {{- $_ := set $annotations "chancery.dev/default-traffic-policy" "true" -}}
+  {{- end -}}
+  {{- $_ := set $service "annotations" $annotations -}}
+  {{- $_ = set $service "externalTrafficPolicy" $policy -}}
 {{- end -}}
 {{- if $service.gatewaysOnly -}}
   {{- if $service.loadBalancerIP -}}

@@ -26,6 +26,12 @@ chancery.dev/pool: {{ last . | quote }}
   {{- end -}}
   {{- /* A pool with another type must not inherit the default of the main Service's type. */ -}}
   {{- $hasWrittenPolicy := or $service.externalTrafficPolicy $.Values.service.externalTrafficPolicy -}}
+  {{- if and (not $hasWrittenPolicy) (include "chancery.defaultTrafficPolicy" (list $ $type)) -}}
+    {{- include "chancery.rejectSharedAddress" (list (printf "pools.%s.service" $pool) $service.annotations) -}}
+  {{- end -}}
+  {{- if $service.externalTrafficPolicy -}}
+    {{- $_ := set $service "annotations" (set (default dict $service.annotations) "chancery.dev/default-traffic-policy" nil) -}}
+  {{- end -}}
   {{- if and (ne $type $.Values.service.type) (not $hasWrittenPolicy) -}}
     {{- $_ := set $service "externalTrafficPolicy" (include "chancery.defaultTrafficPolicy" (list $ $type) | default "Cluster") -}}
   {{- end -}}

@@ -102,6 +102,7 @@ func (p *Provisioner) ensure(ctx context.Context, live map[string]*corev1.Servic
 	if want.Annotations, err = p.annotations(template, live[want.Name], want, poolKeys...); err != nil {
 		return err
 	}
+	template = adaptedTo(want.Annotations, template, live[want.Name])
 	want.Ports = slices.Clone(want.Ports)
 	for i, port := range want.Ports {
 		if want.Ports[i].BindPort, err = p.bindPort(ctx, live, want.Name, reservation{gateway, port.Port}); err != nil {
