@@ -17,6 +17,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/internal/server/brake"
 	"github.com/chancery-gateway/chancery/runtime/internal/server/gateway"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/report"
 )
@@ -123,6 +124,11 @@ func writeStatus(out io.Writer, v *gateway.Overview) error {
 	e := v.EnvoyStatus
 	fmt.Fprintf(w, "chancery %s, %s\n", v.System.Version, report.Count(len(v.Errors), "error"))
 	writeClusterStatus(w, v.Cluster)
+	for _, d := range v.Diagnostics {
+		if d.Code == problem.CodeNoReviews.ID {
+			fmt.Fprintf(w, "%s: %s\n", d.Code, d.Message)
+		}
+	}
 	for _, held := range heldRevisions(v) {
 		fmt.Fprintf(w, "%s: %s\n", held.Code, held.Message)
 	}

@@ -62,6 +62,7 @@ func (srv *process) startAdmissionWebhook(ctx context.Context, config *rest.Conf
 			return response, err
 		},
 	}
+	g.Webhook = server
 	serving, stop := context.WithCancel(context.WithoutCancel(ctx))
 	ended := make(chan error, 1)
 	go func() { ended <- server.Serve(serving, l) }()

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -17,6 +18,8 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/replicas"
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/tenantreport"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
+	"github.com/chancery-gateway/chancery/snapshot"
 )
 
 // configureCluster completes the settings with those of the installation, and selects the part of the cluster to read. A user
@@ -88,8 +91,10 @@ func (sess *Session) inheritFromReport(c *input.Cluster, r *tenantreport.Report)
 	s.Namespace = r.Installation.Namespace
 	source := "the installation in namespace " + r.Installation.Namespace
 	pods := &podinput.Input{}
-	if json.Unmarshal([]byte(r.Installation.Settings[podinput.ReportKey]), &pods.Translators) != nil {
-		pods = nil // A pod before 0.16.0 has written the report.
+	if text, isListed := r.Installation.Settings[podinput.ReportKey]; isListed {
+		if err := json.Unmarshal([]byte(text), &pods.Translators); err != nil {
+			return fmt.Errorf("the TenantReport of tenant %s has an invalid list of translators: %w", r.Tenant, err)
+		}
 	}
 	err := sess.Settings.Inherit(r.Installation.Settings, source)
 	sess.usePodInput(c, pods, "the grants of tenant "+r.Tenant+" and the settings of "+source)
@@ -111,20 +116,34 @@ func (sess *Session) inheritFromReplicas(c *input.Cluster, members []replicas.Me
 		return fmt.Errorf("namespaces %s and %s both have an installation; select one with --namespace", other, newest.Namespace)
 	}
 	noteOutdatedPod(sess.Err, members)
+	c.Unseen = append(c.Unseen, webhookWarnings(members)...)
 	source := "the installation in namespace " + newest.Namespace
 	err := sess.Settings.Inherit(newest.Settings, source)
 	sess.usePodInput(c, podInputOf(members), "the settings of "+source)
 	return err
 }
 
-// podInputOf returns the input of the newest replica that has loaded it, or else of the newest replica.
+// podInputOf returns the input of the newest replica that has loaded it.
 func podInputOf(members []replicas.Member) *podinput.Input {
 	for _, m := range slices.Backward(members) {
 		if m.Input == nil || !m.Input.IsLoading {
-			return m.Input
+			return cmp.Or(m.Input, &podinput.Input{})
 		}
 	}
 	return members[len(members)-1].Input
+}
+
+// webhookWarnings returns each warning of the running replicas once. The user may not be allowed to read the webhook's configuration.
+func webhookWarnings(members []replicas.Member) (warnings []snapshot.Diagnostic) {
+	for _, m := range members {
+		for _, message := range m.WebhookWarnings {
+			d := problem.NoReviewsWithMessage(message)
+			if !m.Unresponsive && !slices.Contains(warnings, d) {
+				warnings = append(warnings, d)
+			}
+		}
+	}
+	return warnings
 }
 
 // noteNoInstallation reports that the flags select no installation. That is not an error, because a check can precede it.

@@ -430,6 +430,13 @@ groups:
     annotations:
       summary: 'The admission webhook of {{ $labels.instance }} skipped reviews, so invalid objects may be stored. Run chancery check --cluster.'
       runbook_url: https://github.com/chancery-gateway/chancery/blob/main/docs/reference/alerts.md#chanceryadmissionskipped
+  - alert: ChanceryAdmissionUnreached
+    expr: max by (namespace, job) (chancery_diagnostics_by_code{code="CH-RUN-050"}) > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: 'The admission webhook of {{ $labels.job }} gets no reviews, because its configuration is missing or has a fixed path. Run chancery status.'
+      runbook_url: https://github.com/chancery-gateway/chancery/blob/main/docs/reference/alerts.md#chanceryadmissionunreached
   - alert: ChanceryRevisionHeld
     expr: chancery_held_revisions > 0
     for: 5m

@@ -41,7 +41,7 @@ type Member struct {
 	Settings map[string]string `json:"settings,omitempty"`
 	// Kinds are those of which the replica holds objects, as "plural.group".
 	Kinds []string `json:"kinds,omitempty"`
-	// Input is nil for a replica before 0.16.0.
+	// Input is what only the replica's pod has, such as its policy sources.
 	Input *podinput.Input `json:"input,omitempty"`
 
 	lease string
@@ -60,6 +60,8 @@ type Status struct {
 	NoListeners bool `json:"noListeners,omitempty"`
 	// NACKs are those of the replica's own proxies, in split mode.
 	NACKs []NACK `json:"nacks,omitempty"`
+	// WebhookWarnings are the messages about an admission webhook that gets no reviews.
+	WebhookWarnings []string `json:"webhookWarnings,omitempty"`
 }
 
 // Installation identifies the replicas that must agree with m.

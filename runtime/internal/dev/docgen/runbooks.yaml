@@ -161,6 +161,9 @@ runbooks:
   AdmissionSkipped:
     meaning: Reviews [timed out](admission-webhook.md#large-releases), and their objects were admitted.
     commands: [chancery check --cluster]
+  AdmissionUnreached:
+    meaning: The webhook's configuration is missing, or has [a fixed path](admission-webhook.md#only-the-api-server-gets-a-review), so no edit is reviewed.
+    commands: [chancery status]
   RevisionHeld:
     meaning: A revision waits for [a confirmation](../guides/guardrails.md#limit-the-routes-that-a-change-stops). The previous one stays active.
     commands: [chancery status]

@@ -95,6 +95,7 @@ chancery_ready 1`
 		{"ModuleFailed", `chancery_module_suspended{module="m"} 0`, ""},
 		{"AdmissionSkipped", "chancery_admission_skipped_reviews_total GROWING", "skipped reviews"},
 		{"AdmissionSkipped", "chancery_admission_skipped_reviews_total 3", ""},
+		{"AdmissionUnreached", diagnostic("CH-RUN-050", "warning", ""), "gets no reviews"},
 		{"RevisionHeld", `chancery_held_revisions{source="policies"} 1`, "a revision of policies"},
 		{"RevisionHeld", `chancery_held_revisions{source="policies"} 0`, ""},
 		{"ExceptionExpiring", exception(6), "PolicyException a/b"},

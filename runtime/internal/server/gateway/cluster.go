@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
 
@@ -13,6 +14,12 @@ type ClusterStatus struct {
 	StaleSeconds int64 `json:"stale_seconds"`
 	// Errors are the messages of the diagnostics for these errors.
 	Errors []string `json:"errors,omitempty"`
+}
+
+// Webhook is the server of the admission webhook.
+type Webhook interface {
+	// Warnings returns the reasons why it gets no reviews.
+	Warnings() []snapshot.Diagnostic
 }
 
 // clusterStatus returns nil if the source is not a cluster.
@@ -28,11 +35,14 @@ func (g *Gateway) clusterStatus() *ClusterStatus {
 	return s
 }
 
-// reportClusterErrors adds errors from the API server to the diagnostics until ctx ends. They bypass the compiler.
+// reportClusterErrors adds errors from the API server and the webhook's warnings to the diagnostics until ctx ends. They bypass the compiler.
 func (g *Gateway) reportClusterErrors(ctx context.Context) error {
 	for delay.Sleep(ctx, time.Second) {
 		_, found := g.options.ClusterStale()
 		g.pipeline.Add("API server", found)
+		if g.options.Webhook != nil {
+			g.pipeline.Add("webhook", g.options.Webhook.Warnings())
+		}
 	}
 	return nil
 }

@@ -60,6 +60,8 @@ type Options struct {
 	ClusterStale func() (time.Duration, []snapshot.Diagnostic)
 	// ClusterBehind, if set, reports whether Source may have missed edits that other replicas have. See kube.Source.Behind.
 	ClusterBehind func() bool
+	// Webhook is nil unless the process serves the admission webhook.
+	Webhook Webhook
 	// NewCompiler returns a compiler with empty caches.
 	NewCompiler func() pipeline.Compiler
 	// Envoy is the binary to run, "" for none.
@@ -311,7 +313,8 @@ func (g *Gateway) run(ctx context.Context, ads, probes net.Listener, snapshots [
 	if g.passwordSocket != nil {
 		start("password verifier and rate limit counter", func(ctx context.Context) error { return serveGuards(ctx, g.passwordSocket, g.passwords) })
 	}
-	start("health server", func(ctx context.Context) error { return health.Serve(ctx, probes, g.handler()) })
+	shutdown := health.NewShutdown(ctx, g.settings.ShutdownDelay)
+	start("health server", func(ctx context.Context) error { return health.Serve(ctx, probes, g.handler(shutdown)) })
 	start("pipeline", func(ctx context.Context) error { g.pipeline.Run(ctx); return nil })
 	start("source", func(ctx context.Context) error {
 		return g.options.Source.Run(ctx, func(s *snapshot.Snapshot) {

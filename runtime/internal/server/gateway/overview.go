@@ -67,9 +67,9 @@ type Overview struct {
 	Suggestions []string `json:"suggestions,omitempty"`
 }
 
-func (g *Gateway) handler() http.Handler {
+func (g *Gateway) handler(shutdown *health.Shutdown) http.Handler {
 	handler := health.New(health.Options{
-		Alive: isAlive, Ready: g.isReady, OwnMetrics: g.writeOwnMetrics,
+		Alive: isAlive, Ready: g.isReady, Shutdown: shutdown, OwnMetrics: g.writeOwnMetrics,
 		Metrics:     func(ctx context.Context, w io.Writer) error { return g.writeMetrics(ctx, w, "") },
 		UsedMetrics: func(ctx context.Context, w io.Writer) error { return g.writeMetrics(ctx, w, "?usedonly") },
 		Overview:    func(ctx context.Context) any { return g.overview(ctx) }, Page: page.Handler(g.pageState),

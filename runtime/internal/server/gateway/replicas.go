@@ -7,6 +7,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/replicas"
 	"github.com/chancery-gateway/chancery/runtime/internal/proxy/proof"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -77,6 +78,9 @@ func (g *Gateway) replicaStatus(ctx context.Context) replicas.Status {
 	for _, d := range g.pipeline.Findings() {
 		if d.Severity == snapshot.Error {
 			s.Errors++
+		}
+		if d.Code == problem.CodeNoReviews {
+			s.WebhookWarnings = append(s.WebhookWarnings, d.Message)
 		}
 		if g.settings.ControlPlaneOnly && isLocalNACK(d) && len(s.NACKs) < maxSharedNACKs {
 			s.NACKs = append(s.NACKs, replicas.NACK{Object: d.Object, Hash: g.servedHash(d.Object), Message: fmt.Sprintf("%.500s", d.Message)})

@@ -9,7 +9,10 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"sync/atomic"
 	"time"
+
+	"github.com/chancery-gateway/chancery/snapshot"
 )
 
 // Reviews are posted to these paths, followed by a slash and a secret token.
@@ -44,10 +47,11 @@ type Server struct {
 	// Measures, which may be nil, counts the reviews that time out before Judge is called.
 	Measures *Measures
 
-	slots  chan struct{}
-	tokens tokens
-	// fixedPaths names the webhooks whose fixed path has been logged. Only the goroutine of Serve uses it.
-	fixedPaths []string
+	slots    chan struct{}
+	tokens   tokens
+	warnings atomic.Pointer[[]snapshot.Diagnostic]
+	// replacedPaths names the webhooks whose fixed path this process has replaced. Only the goroutine of Serve uses it.
+	replacedPaths []string
 	// published is the bundle that the configurations had after the last successful refresh. Only the goroutine of Serve uses it.
 	published []byte
 }

@@ -38,6 +38,7 @@ type site struct {
 type replica struct {
 	address   string
 	authority *webhook.Authority
+	server    *webhook.Server
 }
 
 func newSite(t *testing.T, name string) *site {
@@ -85,7 +86,7 @@ func (s *site) startWithInterval(every time.Duration, judge func(context.Context
 			s.t.Error(err)
 		}
 	})
-	return &replica{address: l.Addr().String(), authority: authority}
+	return &replica{address: l.Addr().String(), authority: authority, server: server}
 }
 
 func (s *site) path() string {
@@ -161,11 +162,35 @@ func TestPathChangesHourlyWithoutAFailedReview(t *testing.T) {
 	testenv.Same(t, "path", s.path(), second)
 }
 
-func TestFixedPathIsLoggedAndStays(t *testing.T) {
-	s := newSite(t, "fixed")
+func (r *replica) awaitWarning(t *testing.T, reason string) {
+	t.Helper()
+	testenv.Eventually(t, "a warning has "+reason, func() bool {
+		warnings := r.server.Warnings()
+		return len(warnings) == 1 && strings.Contains(warnings[0].Message, reason)
+	})
+}
+
+func TestLeftOverPathIsReplacedOnce(t *testing.T) {
+	s := newSite(t, "left-over")
 	s.client.Apply(s.manifest("path: " + webhook.Path))
 	r := s.start(s.count)
-	testenv.Eventually(t, "the log has the fix", func() bool { return strings.Contains(s.log.String(), "remove that path") })
+	testenv.Same(t, "status of the new path", r.post(s.awaitPathOtherThan(webhook.Path)), http.StatusOK)
+
+	t.Log("A tool writes the path again.")
+	s.client.Apply(s.manifest("path: " + webhook.Path))
+	r.awaitWarning(t, "a.example.com of ValidatingWebhookConfiguration left-over has a fixed path")
 	testenv.Same(t, "path", s.path(), webhook.Path)
 	testenv.Same(t, "status", r.post(webhook.Path), http.StatusNotFound)
+}
+
+func TestWebhookWithoutReviewsHasAWarning(t *testing.T) {
+	s := newSite(t, "unreached")
+	s.client.Apply(s.manifest("path: /own"))
+	r := s.start(s.count)
+	r.awaitWarning(t, "has a fixed path")
+	testenv.Same(t, "path", s.path(), "/own")
+	s.client.Delete(s.manifest(""))
+	r.awaitWarning(t, "its ValidatingWebhookConfiguration unreached does not exist")
+	s.client.Apply(s.manifest(""))
+	testenv.Eventually(t, "the warning ends", func() bool { return len(r.server.Warnings()) == 0 })
 }
