@@ -168,19 +168,28 @@ func (x *pathSearch) sharedPath(w *Widening, service string, own, other *forward
 		}
 		return &backendPath{}
 	}
+	required, ok := x.forwardsAlike(own, other)
+	if !ok {
+		return nil
+	}
+	return x.search(w, service, own.swap, required)
+}
+
+// forwardsAlike returns the conditions under which own forwards a path that other forwards too. It returns false if it never does.
+func (x *pathSearch) forwardsAlike(own, other *forwarder) ([]condition, bool) {
 	swap := other.swap
 	if swap.whole {
 		swap = swap.invertible()
 	}
 	toOther, ok := own.swap.undoneBy(swap)
 	if !ok {
-		return nil
+		return nil, false
 	}
 	required := swap.domain()
 	if !other.swap.whole {
 		required = append(slices.Clip(required), other.path)
 	}
-	return x.search(w, service, own.swap, toOther.before(x.solver, required))
+	return toOther.before(x.solver, required), true
 }
 
 // search looks for a request of the widening that meets the conditions, and whose path the swap turns into a new one.

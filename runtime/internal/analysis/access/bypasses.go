@@ -62,11 +62,15 @@ func (d *differ) addBypass(c *Change, w *Widening) bool {
 	for _, index := range []*backendIndex{&d.paths.base, &d.paths.next} {
 		effect, bypassed := d.bypassByMirror(w, index)
 		if bypassed == nil {
-			effect, bypassed = bypassByHost(w, index)
+			effect, bypassed = d.bypassByHost(w, index)
 		}
 		if bypassed != nil {
 			c.Message += "; " + effect + ", and is guarded on " + names(bypassed.guardedBy)
-			c.Request.Client = cmp.Or(exampleClient(bypassed.lacking), c.Request.Client)
+			client := cmp.Or(exampleClient(bypassed.lacking), c.Request.Client)
+			if bypassed.request != nil {
+				c.Request = new(w.site.conn.example(bypassed.request))
+			}
+			c.Request.Client = client
 			c.IsOtherBackend = false
 			certain := c.Certain // A route can be exposed, whatever its backend does.
 			c.weaken(bypassed.lacking)
@@ -90,17 +94,61 @@ func (d *differ) bypassByMirror(w *Widening, index *backendIndex) (effect string
 	return "", nil
 }
 
-// bypassByHost ignores the paths and hosts of the guarded routes, because only the backend knows the names of its sites.
-func bypassByHost(w *Widening, index *backendIndex) (effect string, bypassed *backendPath) {
+// bypassByHost ignores the hosts of the guarded routes, because only the backend knows the names of its sites.
+func (d *differ) bypassByHost(w *Widening, index *backendIndex) (effect string, bypassed *backendPath) {
 	if !rewritesToOtherHost(w.Baseline, w.Route) {
 		return "", nil
 	}
 	for _, service := range w.site.conn.next.services(w.Route) {
-		if bypassed, _ := index.stricterRoute(w.served(), service); bypassed != nil {
+		bypassed, isAlwaysGuarded := index.stricterRoute(w.served(), service)
+		if bypassed != nil && !isAlwaysGuarded {
+			bypassed = d.paths.pathOfStricterRoute(w, service, index)
+		}
+		if bypassed != nil {
 			return service + " gets " + rewrittenHost(w.Route), bypassed
 		}
 	}
 	return "", nil
+}
+
+// pathOfStricterRoute returns a request of the widening whose path the service also gets through a stricter route, or nil.
+// A rule for / has none if the guarded rule for /admin of its own host takes those requests first.
+func (x *pathSearch) pathOfStricterRoute(w *Widening, service string, index *backendIndex) *backendPath {
+	compared := 0
+	for _, own := range (forwarders{}).add("", forwarder{path: w.site.rule().conditions[0]}, swapsOf(w.Route)) {
+		for other := range index.guardedRoutes(service).matching("", own.key, true) {
+			p := &backendPath{guardedBy: other.route.Origins, lacking: w.served().lacksAccessGuards(other.servedRoute)}
+			if len(p.lacking) == 0 {
+				continue
+			}
+			compared++
+			if own.opaque || other.opaque || compared > maxGuardedRoutes {
+				return p
+			}
+			required, ok := x.forwardsAlike(&own, other)
+			if !ok {
+				continue
+			}
+			r, result := w.site.confirm(x.solver, slices.Concat(own.swap.domain(), required), nil)
+			if result == impossible {
+				continue
+			}
+			if !isUncertain(r, result) {
+				p.request = r
+			}
+			return p
+		}
+	}
+	return nil
+}
+
+// lacksAccessGuards returns the guards of another route that r lacks, unless that route controls no access.
+func (r servedRoute) lacksAccessGuards(other servedRoute) []Weakening {
+	lacking := r.lostRestrictions(other)
+	if guards := other.guards(); !isOpen(guards) || slices.ContainsFunc(guards.Features, (*ir.Feature).ControlsAccess) {
+		lacking = append(lacking, r.lacks(other)...)
+	}
+	return lacking
 }
 
 // stricterRoute returns a route to the service that controls access with a guard that r lacks. It returns nil
@@ -108,10 +156,7 @@ func bypassByHost(w *Widening, index *backendIndex) (effect string, bypassed *ba
 func (x *backendIndex) stricterRoute(r servedRoute, service string) (first *backendPath, isEvery bool) {
 	isEvery = true
 	for _, other := range x.routesByGuards(service) {
-		lacking := r.lostRestrictions(other)
-		if guards := other.guards(); !isOpen(guards) || slices.ContainsFunc(guards.Features, (*ir.Feature).ControlsAccess) {
-			lacking = append(lacking, r.lacks(other)...)
-		}
+		lacking := r.lacksAccessGuards(other)
 		if len(lacking) == 0 {
 			isEvery = false
 		} else if first == nil {

@@ -22,7 +22,7 @@ func (c *connection) requestHeaderWeakening(was, now *ir.Route) *Weakening {
 	var lost []string
 	for _, backend := range now.Forward.Clusters {
 		for _, name := range c.droppedBefore(was, now, backend) {
-			if !c.next.dropsClientValue(now, backend, name) && !isImplicitHeader(was, name) {
+			if !c.next.dropsClientValue(now, backend, name) && !isImplicitHeader(was, name) && !selectsRepresentation(name) {
 				lost = append(lost, name)
 			}
 		}
@@ -107,4 +107,9 @@ func isImplicitHeader(r *ir.Route, name string) bool {
 	}
 	isFromNginx := owner(r.Origins).Kind == "Ingress" && slices.Contains(nginxProxyHeaders, name)
 	return isFromNginx || name == "l5d-dst-override"
+}
+
+// selectsRepresentation reports whether a header only chooses the form or part of a response that the client may get anyway.
+func selectsRepresentation(name string) bool {
+	return name == "range" || name == "cache-control" || strings.HasPrefix(name, "accept-") || strings.HasPrefix(name, "if-")
 }
