@@ -32,6 +32,7 @@ func Compare(old *Config, result *translators.Result, tenant func(namespace stri
 	c := &comparer{
 		differ:   differ{clusters: map[[2]*cluster][]difference{}},
 		findings: newFindings(result, tenant),
+		running:  old,
 		chains:   map[[2]*chain][]difference{}, settings: map[[2]*setting][]difference{},
 		seenTables: map[[2]*table]bool{}, seenHosts: map[[2]*host]bool{},
 	}
@@ -48,6 +49,7 @@ func Compare(old *Config, result *translators.Result, tenant func(namespace stri
 type comparer struct {
 	differ
 	*findings
+	running    *Config
 	chains     map[[2]*chain][]difference
 	settings   map[[2]*setting][]difference
 	seenTables map[[2]*table]bool
@@ -204,7 +206,11 @@ func (c *comparer) compareHosts(listener *owner, at site, a, b *host) {
 		}
 	}
 	for i, old := range before {
-		if !isPaired[i] {
+		switch {
+		case isPaired[i]:
+		case old.name == ir.ClosedCluster:
+			c.running.unknown[closedByHistory] = true
+		default:
 			c.add(c.removedOwner(at, old.name), labelled(old, difference{actionField, actionOf(old), unset})...)
 		}
 	}

@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
+	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // offlineSite is never served.
@@ -196,6 +198,38 @@ func TestRoutesAddedForAGuardNameTheirObjects(t *testing.T) {
 			}
 			testenv.EqualLines(t, got, c.want...)
 		})
+	}
+}
+
+func TestHistoryOfAPodIsNoDifference(t *testing.T) {
+	t.Parallel()
+	s := offlineSite(t)
+	ads := compile(t, s.file(t))
+	routes := regexp.MustCompile(`"routes":\s*\[`)
+	closed := `${0}{"name": "` + ir.ClosedCluster + `", "match": {"prefix": "/lost"}, "directResponse": {"status": 503}},`
+	r := diff(t, routes.ReplaceAllString(ads, closed), s.file(t))
+	testenv.EqualLines(t, linesOf(r))
+	testenv.Same(t, "the report names the routes", strings.Contains(r.Details(), "the 503 routes for deleted"), true)
+}
+
+func TestProbeIsEqualWhetherOrNotItsHostHasRetries(t *testing.T) {
+	t.Parallel()
+	const ingress = `{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: %[1]s, annotations: {kubernetes.io/ingress.class: chancery}},
+ spec: {rules: [{http: {paths: [{path: /%[1]s, pathType: Prefix, backend: {service: {name: web, port: {number: 80}}}}]}}]}}`
+	s := site{
+		"class":   "{apiVersion: networking.k8s.io/v1, kind: IngressClass, metadata: {name: chancery}, spec: {controller: chancery.dev/ingress-controller}}",
+		"service": "{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {ports: [{port: 80}]}}",
+	}
+	for _, name := range strings.Fields("a b c d e f g h") {
+		s[name] = fmt.Sprintf(ingress, name)
+	}
+	old := compile(t, "--default-listeners", s.file(t))
+	testenv.Same(t, "a probe cancels the retries", regexp.MustCompile(`"retryPolicy":\s*\{\}`).MatchString(old), true)
+	s["mapping"] = "{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: m}, spec: {hostname: '*', prefix: /m, service: web}}"
+	for _, line := range linesOf(diff(t, old, "--default-listeners", s.file(t))) {
+		if strings.Contains(line, "retryPolicy") {
+			t.Error(line)
+		}
 	}
 }
 

@@ -27,6 +27,8 @@ const (
 	redacted unknown = "values that Envoy redacts"
 	// undiscovered equals any value. Commands never contact an issuer.
 	undiscovered unknown = "discovered URLs"
+	// closedByHistory stands for routes that only a pod can derive from its earlier objects, such as those of lost targets.
+	closedByHistory unknown = "the 503 routes for deleted, renamed and rejected routes"
 )
 
 func (c *Config) unknownValue(kind unknown) unknown {

@@ -196,7 +196,7 @@ func (f *findings) report(sides ...*Config) *Report {
 	r.Teams = teams.sorted()
 	slices.SortFunc(r.Changes, func(a, b Change) int { return slices.Compare(a.sortKey(), b.sortKey()) })
 	r.NotCompared = []string{"Secrets", "fetched keys"}
-	for _, kind := range []unknown{redacted, undiscovered} {
+	for _, kind := range []unknown{redacted, undiscovered, closedByHistory} {
 		if slices.ContainsFunc(sides, func(side *Config) bool { return side.unknown[kind] }) {
 			r.NotCompared = append(r.NotCompared, string(kind))
 		}

@@ -134,9 +134,13 @@ func (r *route) inheritForwarding(virtualHost object) {
 	if forward == nil {
 		return
 	}
-	if retry := virtualHost["retryPolicy"]; retry != nil && forward["retryPolicy"] == nil {
+	own, isSet := forward["retryPolicy"].(object)
+	switch {
+	case isSet && len(own) == 0: // This only cancels the virtual host's, whose presence depends on the other routes.
+		r.body["route"] = without(forward, "retryPolicy")
+	case !isSet && virtualHost["retryPolicy"] != nil:
 		forward = maps.Clone(forward)
-		forward["retryPolicy"] = retry
+		forward["retryPolicy"] = virtualHost["retryPolicy"]
 		r.body["route"] = forward
 	}
 	for _, key := range hoistedHeaders {
