@@ -25,6 +25,7 @@ type Changes struct {
 
 // Update replaces the result. diagnostics are those of all stages, including Envoy's NACKs, sorted. They must not change afterwards.
 func (t *Tracker) Update(r *translators.Result, diagnostics []snapshot.Diagnostic) Changes {
+	t.reads = t.reads[:0] // An update reads objects too, and some callers never ask for a Problem.
 	before, closedClusters, listeners := t.result, t.closedClusters, t.listeners
 	changes := Changes{Routes: map[snapshot.Ref]bool{}, Objects: t.updateDiagnostics(diagnostics)}
 	if r == before && len(changes.Objects) == 0 { // Envoy's ACK changes neither

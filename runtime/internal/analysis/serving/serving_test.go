@@ -377,6 +377,21 @@ func manyRoutes(t testing.TB, hosts, routes int) (before, after *translators.Res
 	return before, compiler.Compile(s.Derive(routeObjects(load(t, mapping("m0", "h0.test", "/edited/", ""))), nil, nil))
 }
 
+func TestUpdatesKeepNoEarlierReads(t *testing.T) {
+	before, after := manyRoutes(t, 1, 2)
+	var tracker Tracker
+	readsAfter := func(edits int) int {
+		for range edits {
+			tracker.Update(before, nil)
+			tracker.Update(after, nil)
+		}
+		return len(tracker.Reads())
+	}
+	if early, late := readsAfter(2), readsAfter(20); early == 0 || late != early {
+		t.Errorf("the tracker holds %d reads after 2 edits, and %d after 20 more", early, late)
+	}
+}
+
 func TestEditEvaluatesOnlyItsRoutes(t *testing.T) {
 	for _, hosts := range []int{1, 100} {
 		before, after := manyRoutes(t, hosts, 500)
