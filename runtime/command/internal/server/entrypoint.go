@@ -47,7 +47,12 @@ func (srv *process) entrypoint(ctx context.Context, ready func(gateway.Addresses
 	}
 	o := setup.KubeOptions(srv.Env, config, log)
 	sum := sha256.Sum256([]byte(config.Host + "\x00" + s.AmbassadorID + "\x00" + o.Namespace))
-	o.StateDir = filepath.Join(s.StateDir, "cluster-"+hex.EncodeToString(sum[:6]))
+	dir, removeTemporary, err := writableStateDir(filepath.Join(s.StateDir, "cluster-"+hex.EncodeToString(sum[:6])), log)
+	if err != nil {
+		return err
+	}
+	defer removeTemporary()
+	o.StateDir = dir
 	// Unlike a single list, a running source can follow what files, policies and settings name.
 	hasOtherSources := o.AllSecrets
 	o.AllSecrets = s.Modules != "" || s.AcceptSnapshots

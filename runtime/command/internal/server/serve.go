@@ -64,6 +64,11 @@ func (srv *process) serve(ctx context.Context, paths []string, ready func(gatewa
 	if err != nil {
 		return cli.Failure("state directory: %w", err)
 	}
+	dir, removeTemporary, err := writableStateDir(dir, log)
+	if err != nil {
+		return err
+	}
+	defer removeTemporary()
 	srv.fallbacks = &evaluate.Shared{}
 	o := gateway.Options{Source: source, StateDir: dir, Log: log, Ready: ready, Fallbacks: srv.fallbacks}
 	if cli.Interactive(srv.Err) {

@@ -9,7 +9,6 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"sync"
 	"time"
 )
@@ -135,6 +134,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	if err := s.checkHotRestart(ctx); err != nil {
 		return err
 	}
+	removeLeftBootstraps(o.Dir)
 	path, err := s.writeBootstrap(o.Bootstrap)
 	if err != nil {
 		return err
@@ -179,20 +179,4 @@ func (s *Supervisor) Run(ctx context.Context) error {
 		}
 		pause = min(2*pause, o.PauseMax)
 	}
-}
-
-// writeBootstrap writes the bootstrap to a file that only the current user can read.
-func (s *Supervisor) writeBootstrap(content []byte) (string, error) {
-	if err := os.MkdirAll(s.options.Dir, 0o700); err != nil {
-		return "", fmt.Errorf("directory for Envoy's bootstrap: %w", err)
-	}
-	f, err := os.CreateTemp(s.options.Dir, "bootstrap-*.json") // made with mode 0600
-	if err != nil {
-		return "", fmt.Errorf("cannot write the Envoy bootstrap: %w", err)
-	}
-	_, err = f.Write(content)
-	if err := errors.Join(err, f.Close()); err != nil {
-		return "", fmt.Errorf("cannot write the Envoy bootstrap: %w", err)
-	}
-	return filepath.Abs(f.Name())
 }

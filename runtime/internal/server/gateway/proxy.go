@@ -91,7 +91,10 @@ func RunProxy(ctx context.Context, o ProxyOptions) error {
 	defer stopServers()
 	failed := make(chan error, 3)
 	servers.Go(func() { failed <- client.Forward(serving, ads); stopEnvoy() })
-	servers.Go(func() { failed <- health.Serve(serving, probes, p.handler()); stopEnvoy() })
+	servers.Go(func() {
+		failed <- health.Serve(serving, probes, p.handler(health.NewShutdown(ctx, s.ShutdownDelay)))
+		stopEnvoy()
+	})
 	servers.Go(func() { p.memory.Run(serving) })
 	servers.Go(func() { failed <- serveGuards(serving, checks, p.passwords); stopEnvoy() })
 	servers.Go(func() { client.LeaveStaleReplicas(serving) })

@@ -14,9 +14,9 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/server/health"
 )
 
-func (p *proxy) handler() http.Handler {
+func (p *proxy) handler(shutdown *health.Shutdown) http.Handler {
 	probes := health.New(health.Options{
-		Alive: isAlive, Ready: p.isReady, OwnMetrics: p.writeOwnMetrics,
+		Alive: isAlive, Ready: p.isReady, Shutdown: shutdown, OwnMetrics: p.writeOwnMetrics,
 		Metrics:     func(ctx context.Context, w io.Writer) error { return p.writeMetrics(ctx, w, "") },
 		UsedMetrics: func(ctx context.Context, w io.Writer) error { return p.writeMetrics(ctx, w, "?usedonly") },
 	})
