@@ -21,7 +21,7 @@ type EnvoyGatewayExtension interface {
 // clientChecker is the part of the RoutePolicy front end that needs the linked listeners.
 type clientChecker interface {
 	UnappliedGuards(policies []*snapshot.Object, s *snapshot.Snapshot, p *ir.Program) map[snapshot.Ref]*ir.Fragments
-	HiddenAddresses(*snapshot.Snapshot, *ir.Program) []snapshot.Diagnostic
+	BalancerWarnings(*snapshot.Snapshot, *ir.Program) []snapshot.Diagnostic
 }
 
 // envoyGatewayNamespaces returns the namespaces in which that module reads a kind. "*" means all.
@@ -64,8 +64,8 @@ func (c *Compiler) attachUnappliedGuards(x *compilation) {
 	c.unappliedGuards = now
 }
 
-func (c *Compiler) reportHiddenAddresses(x *compilation) {
+func (c *Compiler) reportBalancerWarnings(x *compilation) {
 	if front, ok := c.byKind[v1alpha1.KindRoutePolicy].(clientChecker); ok {
-		x.report(front.HiddenAddresses(x.Admitted, x.linked.Program))
+		x.report(front.BalancerWarnings(x.Admitted, x.linked.Program))
 	}
 }

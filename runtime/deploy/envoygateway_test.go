@@ -33,7 +33,7 @@ func TestChartRendersEnvoyGatewayValues(t *testing.T) {
 		{"classes", "{envoyGateway: {enabled: true, classes: [a, b]}}", `"CHANCERY_ADOPT_GATEWAY_CLASSES","value":"a,b"`, "Deployment"},
 		{"classes while disabled", "{envoyGateway: {classes: [a]}}", "CHANCERY_ADOPT_GATEWAY_CLASSES", ""},
 		{"harmless extensions", "{envoyGateway: {enabled: true, harmlessExtensions: [shop/lua]}}", "shop/lua", "ConfigMap"},
-		{"no setting that an earlier release rejects", "{envoyGateway: {enabled: true}}", "harmlessExtensions", ""},
+		{"no harmless extensions", "{envoyGateway: {enabled: true}}", "harmlessExtensions", ""},
 		{"settings", "{envoyGateway: {enabled: true, clientIds: {shop/login: id}}, ingressNginx: {enabled: true}}", "shop/login", "ConfigMap"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/wasm/sdk"
 )
@@ -18,10 +19,47 @@ func lowerExtensions(in *sdk.Input, out *sdk.Output) {
 			p.warn(p.spec, "not applied: the routes are served without this patch", "if it limits access, guard the routes with a RoutePolicy; delete it after the move")
 		case isHarmless && !isForClass:
 			p.emit(out, addTargets(nil, object{}, p.readTargets(x)))
+		case in.Unit == kindPatchPolicy && !isForClass && onlyCompresses(p.spec.At("jsonPatches").List()):
+			p.warn(p.spec.At("jsonPatches"), "not applied: the patches only configure compression, so the routes are served without them",
+				"set compression in a RoutePolicy; delete the policy after the move")
+			p.emit(out, addTargets(nil, object{}, p.readTargets(x)))
 		default:
 			continue
 		}
 		sources = append(sources, p.source)
 	}
 	sendDiagnostics(out, sources)
+}
+
+// onlyCompresses reports whether each patch adds or configures a compressor, which limits no access.
+func onlyCompresses(patches []*sdk.Field) bool {
+	for _, patch := range patches {
+		operation := patch.At("operation")
+		if !isCompressor(operation.At("value")) && !editsCompressor(operation) {
+			return false
+		}
+	}
+	return len(patches) > 0
+}
+
+// isCompressor is true for that filter, for one of its libraries, and for the configuration of either.
+func isCompressor(value *sdk.Field) bool {
+	for _, config := range []*sdk.Field{value, value.At("typed_config"), value.At("typedConfig")} {
+		name := strings.TrimPrefix(config.At("@type").Text(), "type.googleapis.com/envoy.extensions.")
+		if strings.HasPrefix(name, "filters.http.compressor.") || strings.HasPrefix(name, "compression.") {
+			return true
+		}
+	}
+	return false
+}
+
+// editsCompressor reports whether an operation writes a plain value inside a compressor.
+func editsCompressor(operation *sdk.Field) bool {
+	location := operation.At("jsonPath").Text() + operation.At("path").Text()
+	namesCompressor := strings.Contains(location, "filters.http.compressor") || strings.Contains(location, "compressor_library")
+	mayMatchOthers := strings.Contains(location, "!") || strings.Contains(location, "||")
+	// An operation can also select a compressor in order to insert another filter before it.
+	value := operation.At("value")
+	mayAddFilter := value.At("name").IsSet() || strings.Contains(value.JSON(), `"@type"`) || operation.At("from").IsSet()
+	return namesCompressor && !mayMatchOthers && !mayAddFilter
 }

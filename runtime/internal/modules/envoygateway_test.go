@@ -137,6 +137,17 @@ func TestEnvoyGatewayGuardsAreAppliedOrClose(t *testing.T) {
 	teamGateway := func(fields string) string {
 		return inTeam(neighbor("eg") + policyFor("ClientTrafficPolicy", "q", "Gateway/next", fields))
 	}
+	const (
+		addCompressor = "op: add, path: /default_filter_chain/filters/0/typed_config/http_filters/0, value: {name: gzip, " +
+			"typed_config: {'@type': type.googleapis.com/envoy.extensions.filters.http.compressor.v3.Compressor}}"
+		inCompressor       = `op: add, jsonPath: '..http_filters[?(@.name=="envoy.filters.http.compressor.zstd")]', `
+		servedWithoutPatch = "[] [// 307 _] [EXTEND-002]"
+		closedByPatch      = "[http/ http/office https/ https/office] [// 307 _] [ATTACH-020]"
+	)
+	patchWith := func(operations ...string) string {
+		patches := "jsonPatches: [{operation: {" + strings.Join(operations, "}}, {operation: {") + "}}], type: JSONPatch"
+		return strings.Replace(patch("p", "Gateway"), "type: JSONPatch", patches, 1)
+	}
 	extension := policyFor("EnvoyExtensionPolicy", "e", "HTTPRoute/office", lua)
 
 	site, incremental := snapshotOf(t, movingSite()), adoptingCompiler(m)
@@ -196,6 +207,10 @@ func TestEnvoyGatewayGuardsAreAppliedOrClose(t *testing.T) {
 		{"harmless extension", policyFor("EnvoyExtensionPolicy", "harmless", "Gateway/edge", lua), unchanged},
 		{"patch", patch("p", "Gateway"), "[http/ http/office https/ https/office] [// 307 _] [ATTACH-020]"},
 		{"harmless patch", patch("harmless", "Gateway"), unchanged},
+		{"patch that adds a compressor", patchWith(addCompressor), servedWithoutPatch},
+		{"patch of a compressor", patchWith(inCompressor + "path: /typed_config/choose_first, value: true"), servedWithoutPatch},
+		{"filter before a compressor", patchWith(inCompressor + "value: {name: rbac}"), closedByPatch},
+		{"compressor and another patch", patchWith(addCompressor, "op: add, path: /listener_filters/0, value: {}"), closedByPatch},
 		{"patch of a class", patch("p", "GatewayClass"), "[] [// 307 _] [EXTEND-002]"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
