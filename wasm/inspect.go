@@ -104,6 +104,9 @@ func inspect(module []byte, digest Digest, metered []byte) (*Info, error) {
 	if err := checkInterface(info.Interface); err != nil {
 		return nil, err
 	}
+	if isGoCommand(info.Interface, sections) {
+		return nil, fault.New(fault.Export, "the module exports _start instead of %s; build it with go build -buildmode=c-shared", exportInitialize)
+	}
 	if err := checkLookupImport(info); err != nil {
 		return nil, err
 	}

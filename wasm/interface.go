@@ -72,3 +72,15 @@ func checkInterface(d *fuel.Interface) error {
 	}
 	return nil
 }
+
+// isGoCommand reports whether Go has built a module as a program. Its exports then fail, because the host never calls _start.
+// Other languages need no initialization, so their modules can have that export.
+func isGoCommand(d *fuel.Interface, sections []fuel.Section) bool {
+	isFromGo := slices.ContainsFunc(sections, func(s fuel.Section) bool { return s.Name == "go:buildid" })
+	for _, e := range d.Exports {
+		if e.Name == "_start" {
+			return isFromGo
+		}
+	}
+	return false
+}
