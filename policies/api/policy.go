@@ -188,6 +188,8 @@ type Tenant struct {
 	Invalid *snapshot.Diagnostic
 	// reserved is kept from other namespaces without being granted. See Retain.
 	reserved tenancy.Tenant
+	// writtenHosts is the number of hosts and paths before NewTenancy removes those with errors.
+	writtenHosts int
 }
 
 // TenantSpec is the body of a Tenant. The object's name is the tenant's name.

@@ -406,6 +406,17 @@ func TestRuleThatLooksUpLeftOutObjectIsGap(t *testing.T) {
 	}
 }
 
+func TestAuditSkipsOnlyThePolicyThatLacksAnObject(t *testing.T) {
+	quiet(t)
+	rule := func(name, condition string) string {
+		rego, _ := json.Marshal("package chancery.route." + name + "\ndeny contains \"no\" if " + condition)
+		return yamlObject(chanceryV1alpha1, "Policy", "name: "+name+", namespace: edge", "spec: {rego: "+string(rego)+"}")
+	}
+	manifests := edgeGateway + wikiRoute + wikiService +
+		rule("reader", "data.chancery.index.namespaces.db.labels.private") + rule("unrelated", `input.route.hosts[0] == "a.test"`)
+	expectCommand(t, manifests, "policy audit --namespace edge --from -", 2, "1 pass", "1 skipped", "the policy reads Namespace/db")
+}
+
 func ingressTo(name, service, port string) string {
 	path := "{path: /" + name + ", pathType: Prefix, backend: {service: {name: '" + service + "', port: {" + port + "}}}}"
 	return yamlObject("networking.k8s.io/v1", "Ingress", "name: "+name+", namespace: shop",

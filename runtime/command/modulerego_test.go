@@ -100,3 +100,12 @@ func TestErrorsAboutARegoResultNameTheLineOfItsRule(t *testing.T) {
 		})
 	}
 }
+
+func TestModuleRunAssumesWhatCheckAssumes(t *testing.T) {
+	quiet(t)
+	const path = "{path: /, pathType: Prefix, backend: {service: {name: web, port: {number: 80}}}}"
+	ingress := yamlObject("networking.k8s.io/v1", "Ingress", "name: web", "spec: {ingressClassName: own, rules: [{host: a.test, http: {paths: ["+path+"]}}]}")
+	class := yamlObject("networking.k8s.io/v1", "IngressClass", "name: own", "spec: {controller: chancery.dev/ingress-controller}")
+	enterRepository(t, "ingress.yaml", ingress, "class.yaml", class, "t.yaml", bufferTranslator("t", "1001"))
+	expectCommand(t, "", "module run t.yaml --from ingress.yaml --with class.yaml", 0, "(none) -> 1001")
+}

@@ -82,3 +82,12 @@ func TestTenantDiagnosticsNameTheFix(t *testing.T) {
 		}
 	}
 }
+
+func TestInvalidHostOfATenantIsTheCause(t *testing.T) {
+	quiet(t)
+	tenant := yamlObject(chanceryV1alpha1, "Tenant", "name: wiki", "spec: {owner: anna, namespaces: [wiki], hosts: ['https://wiki.example.com']}")
+	out := expectCommand(t, wikiSite+tenant, "check --namespace edge -", 1, "the hosts and paths of Tenant wiki have errors")
+	if strings.Contains(out, "has no hosts") {
+		t.Errorf("the Tenant has a host:\n%s", out)
+	}
+}

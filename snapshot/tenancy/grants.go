@@ -63,7 +63,9 @@ type Tenant struct {
 	Hosts []string
 	// Paths have prefixes without a trailing slash.
 	Paths []Path
-	Ports []int
+	// HasRejectedHosts is set if Hosts or Paths lack an entry of the Tenant that has an error.
+	HasRejectedHosts bool
+	Ports            []int
 	// Secrets and Backends name objects in other namespaces, as "namespace/name" or "namespace/*". Backends also holds CIDR ranges,
 	// and DNS names that are exact or "*.suffix".
 	Secrets, Backends []string

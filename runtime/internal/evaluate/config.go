@@ -30,6 +30,8 @@ type Config struct {
 	Environment map[string]string
 	// SeparateAdopted is gatewayapi.Options.SeparateAdopted.
 	SeparateAdopted bool
+	// AssumesCluster is emissary.Options.AssumesCluster.
+	AssumesCluster bool
 	// Policies returns the active revision of the policy sources; nil for none. Point is the enforcement point.
 	Policies func() *policies.Supply
 	Point    policy.Point
@@ -124,7 +126,7 @@ func (c Config) FrontEnd() *emissary.FrontEnd {
 		AdoptGatewayClasses: strings.Fields(strings.ReplaceAll(s.AdoptGatewayClasses, ",", " ")),
 		ControlPorts:        s.ControlPorts(), HideDiagnostics: !s.PublishDiagnostics, Attribution: s.TrafficAttribution,
 		DefaultCertificate: s.DefaultCertificate, IngressSecretNamespaces: strings.Fields(strings.ReplaceAll(s.IngressSecretNamespaces, ",", " ")),
-		ServeWithoutSNI: s.ServeWithoutSNI, IPv6Only: s.IPv6Only, HasLabelSelector: s.LabelSelector != "",
+		ServeWithoutSNI: s.ServeWithoutSNI, IPv6Only: s.IPv6Only, HasLabelSelector: s.LabelSelector != "", AssumesCluster: c.AssumesCluster,
 	})
 }
 

@@ -37,6 +37,8 @@ type Options struct {
 	SingleNamespace bool
 	// HasLabelSelector means that the snapshot lacks the objects without certain labels [AMBASSADOR_LABEL_SELECTOR].
 	HasLabelSelector bool
+	// AssumesCluster means that manifests stand for a cluster, which will supply the EndpointSlices that they lack.
+	AssumesCluster bool
 	// CertsSingleNamespace reads Secrets only from Namespace [AMBASSADOR_CERTS_SINGLE_NAMESPACE].
 	CertsSingleNamespace bool
 	// BindAddress is where Listeners bind; "" means "0.0.0.0" [AMBASSADOR_ENVOY_BIND_ADDRESS].

@@ -39,12 +39,20 @@ func (l *translation) endpointResolver(service *snapshot.Object) string {
 // A headless Service has its own way to the endpoints, which also allows an EndpointSlice without ports.
 func (l *translation) prefersEndpoints(service *snapshot.Object) bool {
 	spec, ok := service.Spec.(*snapshot.Service)
-	if !ok || !isInCluster(service) {
+	hasSlices := l.f.options.AssumesCluster || isInCluster(service)
+	if !ok || !hasSlices || l.cannotReadEndpoints() {
 		return false
 	}
 	// Kubernetes copies a Service's labels only to the EndpointSlices that it derives from a selector.
 	mayHideSlices := l.f.options.HasLabelSelector && !spec.HasSelector
 	return !mayHideSlices && !spec.HasSessionAffinity && spec.ClusterIP != "None"
+}
+
+// cannotReadEndpoints reports whether the source could list neither kind of endpoints, as with RBAC rules that grant none.
+// A tenant's Service still needs them, because a later pass replaces its cluster IP.
+func (l *translation) cannotReadEndpoints() bool {
+	isUnlisted := func(kind snapshot.GroupKind) bool { return l.v.Refusal(kind, "", "") != nil }
+	return isUnlisted(snapshot.KindEndpointSlice) && isUnlisted(snapshot.KindEndpoints)
 }
 
 // isInCluster reports whether an API server supplies the EndpointSlices of a Service, which files can lack. With --cluster, a

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/translators/frontend/emissary"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -51,6 +52,7 @@ func TestIngressInAClusterReachesEndpoints(t *testing.T) {
 		{name: "cluster", class: "chancery", uid: "u1", want: true},
 		{name: "manifest that replaces a Service of the cluster", class: "chancery", uid: "u1", source: manifest, want: true},
 		{name: "file", class: "chancery", source: manifest},
+		{name: "file that stands for a cluster", class: "chancery", source: manifest, options: emissary.Options{AssumesCluster: true}, want: true},
 		{name: "dump", class: "chancery", uid: "u1", source: dump},
 		{name: "sessionAffinity", class: "chancery", uid: "u1", spec: "sessionAffinity: ClientIP, "},
 		{name: "no sessionAffinity", class: "chancery", uid: "u1", spec: "sessionAffinity: None, ", want: true},
@@ -66,6 +68,29 @@ func TestIngressInAClusterReachesEndpoints(t *testing.T) {
 			service := w.snapshot.Get(snapshot.KindService, "app", "web")
 			service.UID = c.uid
 			service.Source = c.source
+			wantValue(t, "endpoints", w.Lower(w.shop(), w.view()).Clusters[0].Discovery == ir.DiscoveryEDS, c.want)
+		})
+	}
+}
+
+func TestIngressKeepsTheClusterIPWithoutReadableEndpoints(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		forbidden []snapshot.GroupKind
+		want      bool
+	}{
+		"Endpoints replace the slices": {[]snapshot.GroupKind{snapshot.KindEndpointSlice}, true},
+		"neither kind":                 {[]snapshot.GroupKind{snapshot.KindEndpointSlice, snapshot.KindEndpoints}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newFixture(t, emissary.Options{}, inClass("chancery", ingressDoc("shop", "", rules("a.test/"))))
+			w.snapshot.Get(snapshot.KindService, "app", "web").UID = "u1"
+			var errors []snapshot.Diagnostic
+			for _, kind := range c.forbidden {
+				errors = append(errors, snapshot.Diagnostic{Severity: snapshot.Error, Code: api.CodeNoValue, Object: snapshot.Ref{Group: kind.Group, Kind: kind.Kind}})
+			}
+			w.snapshot = w.snapshot.Derive(nil, nil, errors)
 			wantValue(t, "endpoints", w.Lower(w.shop(), w.view()).Clusters[0].Discovery == ir.DiscoveryEDS, c.want)
 		})
 	}

@@ -127,9 +127,9 @@ func resultsOf(in *preview.Result, diagnostics []snapshot.Diagnostic) (results [
 			decisions = append(decisions, &policies.Verdict{Object: &snapshot.Object{Ref: d.Object, Source: snapshot.Source{Position: d.Position}}})
 		}
 	}
-	gaps := map[snapshot.Ref]input.Gap{}
-	for _, g := range slices.Backward(in.Gaps) {
-		gaps[g.Object] = g
+	gaps := map[snapshot.Ref][]input.Gap{}
+	for _, g := range in.Gaps {
+		gaps[g.Object] = append(gaps[g.Object], g)
 	}
 	routeErrors := in.RouteErrors()
 	unchecked := a.Unchecked()
@@ -137,7 +137,7 @@ func resultsOf(in *preview.Result, diagnostics []snapshot.Diagnostic) (results [
 	for _, v := range decisions {
 		for _, id := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(v.Asked, v.Broken, a.Skipped(v.Object))))) {
 			one := resultOf(byID[id], in.Decision(v), reasons[v.Object.Ref])
-			g, isGap := gaps[one.ref]
+			g, isGap := gapOfPolicy(gaps[one.ref], id)
 			isOnlyGap := one.Result == pass || one.Message == "not checked: "+g.Message
 			if isGap && isOnlyGap {
 				one.Result, one.Message = skipped, whyNotChecked(g)
@@ -161,6 +161,16 @@ func resultsOf(in *preview.Result, diagnostics []snapshot.Diagnostic) (results [
 		}
 	}
 	return results, decisions
+}
+
+// gapOfPolicy returns the first of an object's gaps that concerns a policy. A value that only another policy lacks does not.
+func gapOfPolicy(gaps []input.Gap, id string) (input.Gap, bool) {
+	for _, g := range gaps {
+		if g.Policy == "" || g.Policy == id {
+			return g, true
+		}
+	}
+	return input.Gap{}, false
 }
 
 func compareUrgency(a, b string) int { return slices.Index(byUrgency, a) - slices.Index(byUrgency, b) }

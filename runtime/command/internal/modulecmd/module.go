@@ -40,7 +40,7 @@ Write Rego in the Translator's source.rego. Chancery loads both without a restar
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 		Args: cli.NoCommand,
 	}
-	c.AddCommand(newCommand(env), updateSDKCommand(env), inspectCommand(env), verifyCommand(env), runCommand(session.New(env)), testCommand(session.New(env)),
+	c.AddCommand(newCommand(env), updateSDKCommand(env), inspectCommand(env), verifyCommand(env), session.Previewing(env, runCommand), testCommand(session.New(env)),
 		benchCommand(session.New(env)), signCommand(env), packCommand(env), pushCommand(env), crdCommand(env))
 	for _, action := range []struct{ name, short string }{
 		{"rollback", "Activate the previous version of a translator in a running Chancery"},

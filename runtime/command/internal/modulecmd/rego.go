@@ -13,7 +13,6 @@ import (
 	"sync"
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
-	"github.com/chancery-gateway/chancery/runtime/command/internal/session"
 	"github.com/chancery-gateway/chancery/runtime/internal/modules"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -90,22 +89,11 @@ func tryModule(ctx context.Context, binary []byte, spec wasm.Spec) (*wasm.Trial,
 	return wasm.Try(ctx, binary, spec)
 }
 
-// compileWithout compiles the paths without the module. others has the Translators that run together with it: a Rego translator
-// must receive their output, as in a gateway, and its own file may be among the paths.
-func compileWithout(ctx context.Context, sess *session.Session, paths []string, spec wasm.Spec) (plain *translators.Result, others *snapshot.Snapshot, err error) {
-	if !spec.IsRego() {
-		plain, _, err = sess.CompilePaths(ctx, paths)
-		return plain, snapshot.Empty(), err
-	}
-	in, _, err := sess.LoadPaths(ctx, paths)
-	if err != nil {
-		return nil, nil, err
-	}
+// withoutTranslator returns the manifests without their own version of a Rego translator.
+func withoutTranslator(s *snapshot.Snapshot, spec wasm.Spec) *snapshot.Snapshot {
 	namespace, name, _ := strings.Cut(spec.Name, "/")
 	own := snapshot.Ref{Group: modules.KindTranslator.Group, Kind: modules.KindTranslator.Kind, Namespace: namespace, Name: name}
-	others = in.Snapshot.Derive(nil, []snapshot.Ref{own}, in.Snapshot.Findings())
-	plain, _, err = sess.Evaluate(ctx, sess.Config(), others, false)
-	return plain, others, err
+	return s.Derive(nil, []snapshot.Ref{own}, s.Findings())
 }
 
 // onlyWritesOf returns the writes of one module.

@@ -29,8 +29,22 @@ import (
 
 // withModule compiles the paths without and with one Wasm module.
 func withModule(ctx context.Context, sess *session.Session, paths []string, spec wasm.Spec) (plain, extended *translators.Result, state modules.Report, err error) {
-	plain, others, err := compileWithout(ctx, sess, paths, spec)
+	in, _, err := sess.LoadPaths(ctx, paths)
 	if err != nil {
+		return nil, nil, state, err
+	}
+	config := sess.Config()
+	if sess.Input.Assume {
+		if config, err = session.WithDefaultCertificate(config, in); err != nil {
+			return nil, nil, state, err
+		}
+	}
+	others := snapshot.Empty()
+	if spec.IsRego() { // It must receive the output of the other Translators, as in a gateway.
+		others = withoutTranslator(in.Snapshot, spec)
+		in.Snapshot = others
+	}
+	if plain, _, err = sess.Evaluate(ctx, config, in.Snapshot, false); err != nil {
 		return nil, nil, state, err
 	}
 	m, err := sess.ModulesOnce(spec)
@@ -49,10 +63,18 @@ func withModule(ctx context.Context, sess *session.Session, paths []string, spec
 	} else if s.Live == nil {
 		return nil, nil, state, moduleError(fmt.Errorf("the translator is rejected: %w", s.Candidate.Err))
 	}
-	config := sess.Config()
 	config.Extender = m
 	if extended, _, err = sess.Evaluate(ctx, config, plain.Snapshot, false); err != nil {
 		return nil, nil, state, err
+	}
+	if sess.Input.Assume { // The generated routes can need further Services.
+		completed, err := in.Completed(extended.Admitted, false, nil)
+		if completed != nil {
+			extended, _, err = sess.Evaluate(ctx, config, completed, false)
+		}
+		if err != nil {
+			return nil, nil, state, err
+		}
 	}
 	extended.Written = onlyWritesOf(spec.Name, extended.Written)
 	reports := slices.DeleteFunc(m.Reports(), func(r modules.Report) bool { return r.Name != spec.Name })
@@ -68,7 +90,7 @@ func runCommand(sess *session.Session) *cobra.Command {
 		Short: "Run a translator on manifests and show its changes",
 		Long: `Compiles the manifests with and without the translator. Prints each field that it wrote, with the reason and the old
 and new value. It also prints the objects that it generated, its diagnostics, its resource usage, and the differences
-as "chancery diff" does.
+as "chancery diff" does. It reads the manifests as "chancery check" does, and assumes the same objects.
 It is granted everything that its manifest requests, unless --translator is set.
 Text that the Wasm module prints goes to standard error.
 
@@ -102,6 +124,7 @@ each item.`,
 			}
 			spec.OnCall = newCallObserver(sess.Err, format == "yaml").observe // The other formats contain the log.
 			spec.KeepValues = true
+			sess.Input.HasModules = true
 			plain, extended, state, err := withModule(c.Context(), sess, from, withDefaultGrant(spec, info.Manifest))
 			if err != nil {
 				return err

@@ -32,6 +32,7 @@ func (sess *Session) Config() evaluate.Config {
 	c.Stored = gatewayschema.WithDefaults
 	c.EnvoyVersion = sess.envoyVersion
 	c.SeparateAdopted = sess.Input.SeparateAdopted
+	c.AssumesCluster = sess.Input.Assume
 	if sess.modules != nil {
 		c.Extender = sess.modules
 	}

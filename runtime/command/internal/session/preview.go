@@ -32,19 +32,30 @@ func (sess *Session) PreviewPaths(ctx context.Context, paths []string) (*preview
 	return r, t, err
 }
 
+// WithDefaultCertificate assumes a default certificate if the revision's adopted Ingresses need one, and adds its Secret to in.
+func WithDefaultCertificate(c evaluate.Config, in *input.Revision) (evaluate.Config, error) {
+	configured := c.Settings.DefaultCertificate
+	if !in.NeedsDefaultCertificate(c.FrontEnd().Options().AdoptIngressClasses, configured != "") {
+		return c, nil
+	}
+	c.Settings = new(*c.Settings)
+	c.Settings.DefaultCertificate = cmp.Or(configured, c.Settings.Namespace+"/assumed-default-certificate")
+	namespace, name, _ := strings.Cut(c.Settings.DefaultCertificate, "/")
+	secret := snapshot.Ref{Kind: snapshot.KindSecret.Kind, Namespace: namespace, Name: name}
+	if configured == "" || in.MayExist(secret) {
+		if err := in.AssumeSecret(secret); err != nil {
+			return c, cli.Failure("%w", err)
+		}
+	}
+	return c, nil
+}
+
 // Preview evaluates a revision, and finds its gaps. t may be nil.
 func (sess *Session) Preview(ctx context.Context, c evaluate.Config, in *input.Revision, t *Timings) (*preview.Result, error) {
 	front, configured := c.FrontEnd(), c.Settings.DefaultCertificate
-	if in.NeedsDefaultCertificate(front.Options().AdoptIngressClasses, configured != "") {
-		c.Settings = new(*c.Settings)
-		c.Settings.DefaultCertificate = cmp.Or(configured, c.Settings.Namespace+"/assumed-default-certificate")
-		namespace, name, _ := strings.Cut(c.Settings.DefaultCertificate, "/")
-		secret := snapshot.Ref{Kind: snapshot.KindSecret.Kind, Namespace: namespace, Name: name}
-		if configured == "" || in.MayExist(secret) {
-			if err := in.AssumeSecret(secret); err != nil {
-				return nil, cli.Failure("%w", err)
-			}
-		}
+	c, err := WithDefaultCertificate(c, in)
+	if err != nil {
+		return nil, err
 	}
 	var moduleKinds []snapshot.GroupKind
 	var usage preview.ModuleUsage

@@ -231,15 +231,22 @@ func assumedListeners(named map[string]int32) (listeners []plain.Object) {
 	return listeners
 }
 
-// classes assumes that a hidden class is this installation's if its name suggests so, or the platform uses it.
+// isReportedClass reports whether a TenantReport lists the class as this installation's.
+func (a *assumptions) isReportedClass(class snapshot.Ref) bool {
+	lists := func(r *tenantreport.Report) bool { return slices.Contains(r.IngressClasses, class.Name) }
+	return class.GroupKind() == ingress.KindClass && slices.ContainsFunc(a.Reports, lists)
+}
+
+// classes assumes that a hidden class is this installation's if a report lists it, its name suggests so, or the platform uses it.
 func (a *assumptions) classes() {
 	users := slices.Concat(slices.Collect(a.known.List(api.KindGateway)), slices.Collect(a.known.List(ingress.Kind)), slices.Collect(maps.Values(a.objects)))
 	for _, o := range users {
 		for _, r := range references.Of(o) {
 			name, domain := r.To.Name, "chancery.dev"
+			isOwn := strings.Contains(name, "chancery") || name == a.ID || a.isReportedClass(r.To)
 			if strings.Contains(name, "ambassador") || strings.Contains(name, "emissary") {
 				domain = snapshot.EmissaryGroup
-			} else if !strings.Contains(name, "chancery") && name != a.ID && !slices.Contains(a.PlatformNamespaces, o.Namespace) {
+			} else if !isOwn && !slices.Contains(a.PlatformNamespaces, o.Namespace) {
 				continue
 			}
 			switch k := r.To.GroupKind(); k {

@@ -3,6 +3,7 @@ package assume
 import (
 	"testing"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/cluster/tenantreport"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/source/kube"
@@ -37,6 +38,25 @@ func TestHiddenParentsAreNotReportedAsMissing(t *testing.T) {
 	} {
 		if got := ExcuseHidden(s, []snapshot.Diagnostic{c.object.About(snapshot.Warning, c.code, c.path, "missing", "")})[0].Code; got != c.want {
 			t.Errorf("%s: got %s, want %s", c.path, got.ID, c.want.ID)
+		}
+	}
+}
+
+func TestReportedIngressClassIsAssumed(t *testing.T) {
+	t.Parallel()
+	for class, want := range map[string]bool{"internal": true, "traefik": false} {
+		text := `{"apiVersion":"networking.k8s.io/v1","kind":"Ingress","metadata":{"name":"a","namespace":"shop"},"spec":{"ingressClassName":"` + class + `"}}`
+		ingress, _ := api.Decode([]byte(text), snapshot.Source{}, nil)
+		ref := snapshot.Ref{Group: ingress.Group, Kind: "IngressClass"}
+		live := snapshot.Empty().Derive([]*snapshot.Object{ingress}, nil, []snapshot.Diagnostic{
+			{Code: kube.Hidden, Object: ref},
+			{Code: kube.PartlyVisible, Object: snapshot.Ref{Group: ingress.Group, Kind: ingress.Kind, Namespace: "shop"}},
+		})
+		report := &tenantreport.Report{Tenant: "shop", View: tenantreport.View{IngressClasses: []string{"internal"}}}
+		installation := &Installation{ID: "default", Platform: "chancery", Reports: []*tenantreport.Report{report}}
+		ref.Name = class
+		if got := IsAssumed(installation.WithAssumptions(live, nil), ref); got != want {
+			t.Errorf("the class %s is assumed: %t, want %t", class, got, want)
 		}
 	}
 }

@@ -191,6 +191,9 @@ func (s *Stage) hostViolation(owner tenancy.Owner, path, host string) *violation
 		return &violation{codeHost, path, fmt.Sprintf("%q includes a tenant's host, and this namespace has no Tenant", host), "use another host; " + assignHelp}
 	case owner.Tenant.Name == "":
 		return &violation{codeHost, path, fmt.Sprintf("host %q is not granted: %s", host, noTenant), createHelp}
+	case len(owner.Tenant.Hosts)+len(owner.Tenant.Paths) == 0 && owner.Tenant.HasRejectedHosts:
+		return &violation{codeHost, path, fmt.Sprintf("host %q is not granted, because the hosts and paths of Tenant %s have errors", host, owner.Tenant.Name),
+			"correct the Tenant"}
 	case len(owner.Tenant.Hosts)+len(owner.Tenant.Paths) == 0:
 		return &violation{codeHost, path, fmt.Sprintf("host %q is not granted: tenant %s has no hosts or paths, so it serves no HTTP routes", host, owner.Tenant.Name),
 			"list the tenant's host names in spec.hosts of the Tenant, or its prefixes in spec.paths"}
