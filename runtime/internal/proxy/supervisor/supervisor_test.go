@@ -163,7 +163,11 @@ func TestProgramThatCannotStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	s = New(Options{Path: script(t, "exit 0"), Dir: filepath.Join(file, "below")})
-	if err := s.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "directory for Envoy's bootstrap") {
+	if path, err := s.writeBootstrap(nil); err != nil || os.Remove(path) != nil {
+		t.Errorf("the temporary directory is not the second choice: %q, %v", path, err)
+	}
+	t.Setenv("TMPDIR", file)
+	if err := s.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "cannot write the Envoy bootstrap") {
 		t.Errorf("error %v", err)
 	}
 }
