@@ -168,7 +168,7 @@ func TestSplitMode(t *testing.T) {
 	t.Log("During the shutdown delay, it is unready, accepts connections and receives updates.")
 	proxy.process.Interrupt()
 	health.awaitResponse("/ambassador/v0/check_ready", 503, "Chancery is shutting down")
-	health.awaitResponse("/ambassador/v0/check_ready?lead=0s", 200, "still accepts connections")
+	health.awaitResponse("/ambassador/v0/check_ready?lead=0s", 200, "Chancery is shutting down, and still accepts")
 	route("third", web.URL)
 	proxy.awaitResponse("/third/", 200, "web")
 }

@@ -96,6 +96,7 @@ chancery_ready 1`
 		{"AdmissionSkipped", "chancery_admission_skipped_reviews_total GROWING", "skipped reviews"},
 		{"AdmissionSkipped", "chancery_admission_skipped_reviews_total 3", ""},
 		{"AdmissionUnreached", diagnostic("CH-RUN-050", "warning", ""), "gets no reviews"},
+		{"AdmissionUnreached", diagnostic("CH-RUN-070", "warning", ""), ""},
 		{"RevisionHeld", `chancery_held_revisions{source="policies"} 1`, "a revision of policies"},
 		{"RevisionHeld", `chancery_held_revisions{source="policies"} 0`, ""},
 		{"ExceptionExpiring", exception(6), "PolicyException a/b"},
