@@ -262,12 +262,25 @@ func (c *Client) Delete(stream string) {
 			c.t.Fatalf("%s/%s: %v", o.GetKind(), o.GetName(), err)
 		}
 		if o.GetKind() == "CustomResourceDefinition" {
-			eventually(context.Background(), c.t, 2*time.Minute, o.GetName()+" is gone", func(ctx context.Context) bool {
-				_, err := of.Get(ctx, o.GetName(), metav1.GetOptions{})
-				return apierrors.IsNotFound(err)
-			})
+			c.awaitDeletedCRD(of, o.GetName())
 		}
 	}
+}
+
+// awaitDeletedCRD edits a CRD that remains for long. After a conflict, the API server's finalizer can miss a CRD until its next edit.
+func (c *Client) awaitDeletedCRD(crds dynamic.ResourceInterface, name string) {
+	c.t.Helper()
+	const patience = 10 * time.Second
+	lastEdit := time.Now()
+	eventually(context.Background(), c.t, 2*time.Minute, name+" is gone", func(ctx context.Context) bool {
+		_, err := crds.Get(ctx, name, metav1.GetOptions{})
+		if err == nil && time.Since(lastEdit) > patience {
+			lastEdit = time.Now()
+			edit := fmt.Appendf(nil, `{"metadata": {"annotations": {"edited": "%d"}}}`, lastEdit.Unix())
+			_, err = crds.Patch(ctx, name, types.MergePatchType, edit, metav1.PatchOptions{})
+		}
+		return apierrors.IsNotFound(err)
+	})
 }
 
 // Allows waits until a user may do something with a resource, in a namespace or ("") in the whole cluster: roles take effect a
