@@ -37,7 +37,7 @@ func writeDiff(env *cli.Env, r *compare.Report, gaps *preview.Comparison, errorC
 	default:
 		out, redacted := redact.Fields(env.Out, changes)
 		hasColor := cli.WantsColor(env.Out)
-		_, err = fmt.Fprintf(out, "%s\n%s", diffColor(r, errorCount).Paint(headline, hasColor), paintSigns(reportformat.Wrap(redacted), hasColor))
+		_, err = fmt.Fprintf(out, "%s\n%s", diffColor(r, errorCount).Paint(headline, hasColor), plan.PaintChanges(reportformat.Wrap(redacted), hasColor))
 	}
 	_ = writeWrapped(env.Err, notes) // standard error
 	return err
@@ -58,18 +58,6 @@ func diffColor(r *compare.Report, errorCount int) reportformat.Color {
 		return reportformat.Yellow
 	}
 	return reportformat.Bold
-}
-
-var signColors = map[string]reportformat.Color{"+": reportformat.Green, "-": reportformat.Red, "~": reportformat.Yellow, "!": reportformat.Red}
-
-// paintSigns colors the sign with which a line starts.
-func paintSigns(text string, hasColor bool) string {
-	var b strings.Builder
-	for line := range strings.Lines(text) {
-		sign, _, _ := strings.Cut(strings.TrimLeft(line, " "), " ")
-		b.WriteString(strings.Replace(line, sign, signColors[sign].Paint(sign, hasColor), 1))
-	}
-	return plan.PaintRejections(b.String(), hasColor)
 }
 
 func diffSummary(r *compare.Report, touchesGap bool, errorCount int) string {

@@ -10,6 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/heap"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/session"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/running"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/assume"
@@ -124,7 +125,7 @@ func writeRunning(env *cli.Env, r *running.Report, format string) (err error) {
 		_, err = fmt.Fprintf(out, "**%s**\n%s", shown.Headline(), codeBlock(details))
 	default:
 		hasColor := cli.WantsColor(env.Out)
-		_, err = fmt.Fprintf(out, "%s\n%s", reportformat.Bold.Paint(shown.Headline(), hasColor), paintSigns(details, hasColor))
+		_, err = fmt.Fprintf(out, "%s\n%s", reportformat.Bold.Paint(shown.Headline(), hasColor), plan.PaintChanges(details, hasColor))
 	}
 	return err
 }

@@ -198,6 +198,18 @@ func RejectionNote(changes []Change) string {
 	return strings.Join(counts, " and ") + " " + RejectionMark
 }
 
+var signColors = map[string]reportformat.Color{"+": reportformat.Green, "-": reportformat.Red, "~": reportformat.Yellow, "!": reportformat.Red}
+
+// PaintChanges colors the sign with which a line starts, and the notes of the paragraphs.
+func PaintChanges(text string, hasColor bool) string {
+	var b strings.Builder
+	for line := range strings.Lines(text) {
+		sign, _, _ := strings.Cut(strings.TrimLeft(line, " "), " ")
+		b.WriteString(strings.Replace(line, sign, signColors[sign].Paint(sign, hasColor), 1))
+	}
+	return PaintRejections(b.String(), hasColor)
+}
+
 // PaintRejections colors the notes of the paragraphs in a text.
 func PaintRejections(text string, hasColor bool) string {
 	return strings.ReplaceAll(text, RejectionMark+": ", reportformat.Yellow.Paint(RejectionMark, hasColor)+": ")

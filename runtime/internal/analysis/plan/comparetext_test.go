@@ -1,4 +1,4 @@
-package checkcmd
+package plan
 
 import "testing"
 
@@ -6,10 +6,10 @@ func TestOnlyLeadingSignsHaveColor(t *testing.T) {
 	t.Parallel()
 	const text = "objects\n  + a - b\n  - c\n  can reject requests: x\n"
 	const want = "objects\n  \x1b[1;32m+\x1b[0m a - b\n  \x1b[1;31m-\x1b[0m c\n  \x1b[1;33mcan reject requests\x1b[0m: x\n"
-	if got := paintSigns(text, true); got != want {
+	if got := PaintChanges(text, true); got != want {
 		t.Errorf("got %q", got)
 	}
-	if got := paintSigns(text, false); got != text {
+	if got := PaintChanges(text, false); got != text {
 		t.Errorf("without color: %q", got)
 	}
 }
