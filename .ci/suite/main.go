@@ -25,7 +25,10 @@ import (
 )
 
 // slowest are the packages that start first, so that the others run while they wait.
-var slowest = []string{"runtime/deploy", "runtime/internal/dev/endtoend", "runtime/command", "snapshot/source/kube", "xds/validator", "xds"}
+var slowest = []string{
+	"runtime/deploy", "runtime/internal/dev/endtoend", "runtime/command", "snapshot/source/kube", "runtime/internal/server/status",
+	"runtime/internal/server/apiext", "xds/validator", "xds",
+}
 
 // keptBinaries holds the test binaries between runs. Go does not cache them, but does not link one again whose output file is up to date.
 const keptBinaries = "out/tests/"
