@@ -5,11 +5,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/rand"
-	"crypto/rsa"
-	"crypto/x509"
 	"encoding/json"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"net/http"
@@ -151,17 +147,22 @@ func startWith(apiServer string, flags []string) (*Cluster, error) {
 	return c, nil
 }
 
+// signingKey signs the service account tokens of all clusters in this process.
+var signingKey = sync.OnceValue(func() []byte {
+	_, key := testenv.Certificate{RSA: true}.Issue()
+	return key
+})
+
 func (c *Cluster) start() error {
-	key, err := rsa.GenerateKey(rand.Reader, 2048)
-	if err != nil {
-		return err
-	}
-	text := pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})
-	if err := os.WriteFile(filepath.Join(c.data, "key"), text, 0o600); err != nil {
-		return err
-	}
-	if err := os.WriteFile(filepath.Join(c.data, "tokens"), []byte(token+`,administrator,administrator,"system:masters"`+"\n"), 0o600); err != nil {
-		return err
+	// The API server would create two RSA keys, and each handshake would need an RSA signature.
+	certificate, key := testenv.Certificate{Names: []string{"localhost"}}.Issue()
+	for name, content := range map[string][]byte{
+		"key": signingKey(), "tls.crt": certificate, "tls.key": key,
+		"tokens": []byte(token + `,administrator,administrator,"system:masters"` + "\n"),
+	} {
+		if err := os.WriteFile(filepath.Join(c.data, name), content, 0o600); err != nil {
+			return err
+		}
 	}
 	ports, release, err := porttest.Reserve(3)
 	if err != nil {
@@ -190,7 +191,8 @@ func (c *Cluster) StartAPIServer() (err error) {
 		"--service-account-issuer=https://kubernetes.default.svc", "--service-account-key-file=" + filepath.Join(c.data, "key"),
 		"--service-account-signing-key-file=" + filepath.Join(c.data, "key"), "--secure-port=" + strconv.Itoa(c.api), "--bind-address=127.0.0.1",
 		"--advertise-address=192.0.2.1", // never dialed; without it, the server needs a default route
-		"--cert-dir=" + filepath.Join(c.data, "certificates"), "--token-auth-file=" + filepath.Join(c.data, "tokens"),
+		"--tls-cert-file=" + filepath.Join(c.data, "tls.crt"), "--tls-private-key-file=" + filepath.Join(c.data, "tls.key"),
+		"--token-auth-file=" + filepath.Join(c.data, "tokens"),
 		"--authorization-mode=RBAC", "--service-cluster-ip-range=10.96.0.0/16", "--disable-admission-plugins=ServiceAccount"}, c.flags...)...)
 	if err != nil {
 		return err
