@@ -53,13 +53,17 @@ func isCompressor(value *sdk.Field) bool {
 	return false
 }
 
-// editsCompressor reports whether an operation writes a plain value inside a compressor.
+// compressorFields exist in no filter that limits access. They are in lower case without underscores, to match both spellings.
+var compressorFields = []string{
+	"compressorlibrary", "requestdirectionconfig", "responsedirectionconfig", "choosefirst", "disableonetagheader", "removeacceptencodingheader",
+}
+
+// editsCompressor reports whether an operation writes inside a field of a compressor.
 func editsCompressor(operation *sdk.Field) bool {
-	location := operation.At("jsonPath").Text() + operation.At("path").Text()
-	namesCompressor := strings.Contains(location, "filters.http.compressor") || strings.Contains(location, "compressor_library")
-	mayMatchOthers := strings.Contains(location, "!") || strings.Contains(location, "||")
-	// An operation can also select a compressor in order to insert another filter before it.
-	value := operation.At("value")
-	mayAddFilter := value.At("name").IsSet() || strings.Contains(value.JSON(), `"@type"`) || operation.At("from").IsSet()
-	return namesCompressor && !mayMatchOthers && !mayAddFilter
+	// A condition in brackets can name a compressor in order to select something else.
+	selector := operation.At("jsonPath").Text()
+	location := selector[strings.LastIndex(selector, "]")+1:] + operation.At("path").Text()
+	location = strings.ToLower(strings.ReplaceAll(location, "_", ""))
+	isInside := slices.ContainsFunc(compressorFields, func(field string) bool { return strings.Contains(location, field) })
+	return isInside && !operation.At("from").IsSet()
 }

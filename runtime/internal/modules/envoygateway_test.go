@@ -210,6 +210,7 @@ func TestEnvoyGatewayGuardsAreAppliedOrClose(t *testing.T) {
 		{"patch that adds a compressor", patchWith(addCompressor), servedWithoutPatch},
 		{"patch of a compressor", patchWith(inCompressor + "path: /typed_config/choose_first, value: true"), servedWithoutPatch},
 		{"filter before a compressor", patchWith(inCompressor + "value: {name: rbac}"), closedByPatch},
+		{"match of routes with a compressor", patchWith(`op: add, jsonPath: "..routes[?(@..compressor_library)]", path: /match/headers, value: []`), closedByPatch},
 		{"compressor and another patch", patchWith(addCompressor, "op: add, path: /listener_filters/0, value: {}"), closedByPatch},
 		{"patch of a class", patch("p", "GatewayClass"), "[] [// 307 _] [EXTEND-002]"},
 	} {
