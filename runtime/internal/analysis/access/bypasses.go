@@ -122,7 +122,7 @@ func (x *pathSearch) pathOfStricterRoute(w *Widening, service string, index *bac
 				continue
 			}
 			compared++
-			if own.opaque || other.opaque || compared > maxGuardedRoutes {
+			if own.opaque || other.opaque || own.respells(other) || compared > maxGuardedRoutes {
 				return p
 			}
 			required, ok := x.forwardsAlike(&own, other)
@@ -140,6 +140,18 @@ func (x *pathSearch) pathOfStricterRoute(w *Widening, service string, index *bac
 		}
 	}
 	return nil
+}
+
+// respells reports whether f forwards a path of other in another letter case, or with another final slash. Many backends ignore both.
+func (f *forwarder) respells(other *forwarder) bool {
+	path, guarded := f.swap.image(f.path.literalPrefix()), other.swap.image(other.path.literalPrefix())
+	isWithin := func(path, prefix string) bool {
+		return strings.HasPrefix(strings.TrimRight(path, "/")+"/", strings.TrimRight(prefix, "/")+"/")
+	}
+	if other.path.kind == ir.ValueExact {
+		return path != guarded && strings.EqualFold(strings.TrimRight(path, "/"), strings.TrimRight(guarded, "/"))
+	}
+	return !isWithin(path, guarded) && isWithin(strings.ToLower(path), strings.ToLower(guarded))
 }
 
 // lacksAccessGuards returns the guards of another route that r lacks, unless that route controls no access.

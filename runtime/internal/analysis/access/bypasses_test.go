@@ -52,7 +52,11 @@ func TestDiffReportsAHostRewriteToAGuardedBackend(t *testing.T) {
 	rewritten := func(host string) string {
 		return routeWith("site", "a.test/", "filters: [{type: URLRewrite, urlRewrite: {hostname: "+host+"}}], "+toWeb)
 	}
+	rewrittenAt := func(path string) string {
+		return routeWith("site", "a.test"+path, "filters: [{type: URLRewrite, urlRewrite: {hostname: b.test}}], "+toWeb)
+	}
 	site, admin := routeWith("site", "a.test/", toWeb), officeRoute("admin", "b.test/", "web")
+	partlyOpen := officeRoute("admin", "b.test/admin", "web") + routeWith("home", "c.test/home", toWeb)
 	guardedMapping := mapping("admin", "/", "hostname: b.test") + guard("Mapping", "admin", office)
 	limited := routeWith("api", "b.test/", toWeb) + guard("HTTPRoute", "api", "localRateLimit: {requests: 1, unit: Second}")
 	const sent = "app/web/80 gets the Host b.test, and is guarded on HTTPRoute/app/admin"
@@ -63,6 +67,8 @@ func TestDiffReportsAHostRewriteToAGuardedBackend(t *testing.T) {
 		"Mapping":               {guardedMapping, mapping("m", "/", ""), mapping("m", "/", "auto_host_rewrite: true"), true, "its own name as Host"},
 		"guarded path":          {officeRoute("admin", "b.test/admin", "web"), site, rewritten("b.test"), true, "may widen: GET http://a.test/admin"},
 		"its own guarded path":  {officeRoute("admin", "a.test/admin", "web"), site, rewritten("b.test"), false, ""},
+		"another letter case":   {partlyOpen, routeWith("site", "a.test/Admin", toWeb), rewrittenAt("/Admin"), true, sent},
+		"an open path":          {partlyOpen, routeWith("site", "a.test/Administrators", toWeb), rewrittenAt("/Administrators"), false, ""},
 		"that and another host": {officeRoute("own", "a.test/admin", "web") + admin, site, rewritten("b.test"), true, sent},
 		"another backend":       {officeRoute("admin", "b.test/", "other"), site, rewritten("b.test"), false, ""},
 		"same guard":            {admin + guard("HTTPRoute", "site", office), site, rewritten("b.test"), false, ""},
