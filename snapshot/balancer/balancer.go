@@ -31,7 +31,7 @@ func (s Service) SendsProxyHeaderToNodes() bool {
 			return true
 		}
 	}
-	return s.Annotations[aws+"proxy-protocol"] != "" || s.Annotations[aws+"proxy-protocol-per-target-group"] != ""
+	return s.Annotations[aws+"proxy-protocol"] == "*" || s.Annotations[aws+"proxy-protocol-per-target-group"] != ""
 }
 
 // TargetsPods reports whether the load balancer bypasses kube-proxy, so that the traffic policy has no effect.

@@ -43,7 +43,7 @@ health port too, so no node passes the health check of Local. The package snapsh
 */ -}}
 {{- define "chancery.sendsProxyHeaderToNodes" -}}
 {{- $aws := "service.beta.kubernetes.io/aws-load-balancer-" -}}
-{{- $sendsHeader := or (get . (print $aws "proxy-protocol")) (get . (print $aws "proxy-protocol-per-target-group")) -}}
+{{- $sendsHeader := or (eq (toString (get . (print $aws "proxy-protocol"))) "*") (get . (print $aws "proxy-protocol-per-target-group")) -}}
 {{- range $key, $value := . -}}
   {{- if and (hasPrefix (print $aws "target-group-attributes") $key) (contains "proxy_protocol_v2.enabled=true" (lower (toString $value))) -}}
     {{- $sendsHeader = true -}}

@@ -20,6 +20,7 @@ func TestDefaultTrafficPolicyOfAGateway(t *testing.T) {
 		"its attribute":      {"true", map[string]string{aws + "target-group-attributes": "a=b, proxy_protocol_v2.enabled=true"}, "Cluster"},
 		"a port's attribute": {"true", map[string]string{aws + "target-group-attributes.443": "proxy_protocol_v2.enabled=true"}, "Cluster"},
 		"a false attribute":  {"true", map[string]string{aws + "target-group-attributes": "proxy_protocol_v2.enabled=false"}, "Local"},
+		"another value":      {"true", map[string]string{aws + "proxy-protocol": "false"}, "Local"},
 		"IP targets":         {"true", map[string]string{aws + "proxy-protocol": "*", aws + "nlb-target-type": "ip"}, "Local"},
 		"a shared address":   {"true", map[string]string{"metallb.io/allow-shared-ip": "a"}, "Local"},
 		"a written policy":   {"", map[string]string{aws + "proxy-protocol": "*"}, "Local"},
