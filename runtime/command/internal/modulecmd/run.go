@@ -220,7 +220,7 @@ func whyNotCalled(info *wasm.Info) string {
 	if attach := info.Manifest.Attach; info.IsRego() && attach != nil && len(attach.Annotations) > 0 {
 		return "no route in grant.namespaces has an annotation that matches attach.annotations: " + strings.Join(attach.Annotations, ", ")
 	}
-	return "the input has none of the kinds that the translator reads: " + strings.Join(info.Manifest.Reads, ", ")
+	return "this installation has no object of the kinds that the translator reads: " + strings.Join(info.Manifest.Reads, ", ")
 }
 
 // writeOperations prints a Wasm module's operations, with the fields grouped by item.

@@ -118,7 +118,7 @@ func Settings() string {
 		"2. Its environment variable, such as `CHANCERY_DRAIN_TIME`. An empty variable is ignored.\n"+
 		"3. The other variables in the table, most of which are [Emissary's](../guides/emissary-migration.md#environment-variables).\n"+
 		"4. The key, such as `drain-time: 30s`, in `./"+settings.File+"` or in the file that `--config` or `CHANCERY_CONFIG` names.\n"+
-		"   Outside a gateway, the first of those files [cannot name a program or a file with credentials](../guides/check.md#keep-the-options-in-a-file).\n"+
+		"   Commands that run no gateway [ignore some keys of a file that you did not name](../guides/check.md#keep-the-options-in-a-file).\n"+
 		"   A setting of type `list` also accepts a YAML list there, such as `policies: [guardrails, labels]`.\n\n"+
 		"`chancery settings` prints each effective value and its source.")
 	for _, group := range settings.Groups() {
