@@ -82,7 +82,8 @@ func (e *Emitter) attribute(w *encode.Writer, r *ir.Route, found rejections) {
 		r = r.Direct.Replaces
 	}
 	// The layout lets the routes of several objects share one redirect to HTTPS.
-	if sharedRedirect := r.Own && r.Redirect != nil && r.Name == "insecure-redirect"; len(r.Origins) > 0 && !sharedRedirect {
+	sharedRedirect := r.Role == ir.RoleRedirect && r.Redirect != nil
+	if len(r.Origins) > 0 && !sharedRedirect {
 		fields := e.ownerFields(r.Origins[0])
 		if rule := RulePath(r); rule != "" {
 			fields["rule"] = rule

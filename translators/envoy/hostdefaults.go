@@ -79,9 +79,9 @@ func (l *routeList) sharedDefaults() *ir.Route {
 			continue
 		case l.encoded[i].hasVariants: // A variant can have other headers than its route.
 			return nil
-		case encode.IsProbe(r) && changesHeaders:
+		case r.IsBuiltIn() && changesHeaders:
 			return nil
-		case encode.IsProbe(r):
+		case r.IsBuiltIn():
 			continue
 		case model == nil && setsOnlyForwardingHeaders(&r.RequestHeaders):
 			model = r

@@ -6,7 +6,6 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/chancery-gateway/chancery/translators/envoy/internal/encode"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -72,7 +71,7 @@ const bodyLimitWeight = 4
 
 // lacksBodyLimit reports whether route i is a backend route without a body limit.
 func (l *routeList) lacksBodyLimit(i int) bool {
-	return l.forwards(i) && !encode.IsProbe(l.src[i]) && !slices.ContainsFunc(l.src[i].Features, isBodyLimit)
+	return l.forwards(i) && !l.src[i].IsBuiltIn() && !slices.ContainsFunc(l.src[i].Features, isBodyLimit)
 }
 
 // appendInheritingHosts appends the virtual hosts and the settings of a route configuration with guards or defaults, and fills its slots.

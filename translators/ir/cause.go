@@ -37,11 +37,3 @@ func (r *Route) Causes() []Origin {
 	}
 	return r.Direct.Protects
 }
-
-// RestoreReason copies the fields of a direct response that JSON omits, such as Reason, from original. It does so only if both
-// routes respond with the same status and body.
-func (r *Route) RestoreReason(original *Route) {
-	if a, b := r.Direct, original.Direct; a != nil && b != nil && a.Status == b.Status && a.Body == b.Body {
-		r.Direct = b
-	}
-}

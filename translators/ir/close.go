@@ -10,7 +10,7 @@ import (
 // route. It keeps only the match and the identity of r. If own is set, the AuthService and RoutePolicies do not apply to
 // the route; see Route.Own.
 func (r *Route) Closed(status uint32, own bool) *Route {
-	return &Route{Name: r.Name, Match: r.Match, Direct: &DirectResponse{Status: status}, Own: own, Rule: r.Rule, Origins: r.Origins}
+	return &Route{Name: r.Name, Match: r.Match, Direct: &DirectResponse{Status: status}, Own: own, Role: r.Role, Rule: r.Rule, Origins: r.Origins}
 }
 
 // Rejects reports whether the route responds to all its requests with an error status.

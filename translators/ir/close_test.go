@@ -53,7 +53,7 @@ func TestReasonIsRestoredOnlyForTheSameResponse(t *testing.T) {
 		"once forwarded": {&DirectResponse{Status: 503}, nil, &DirectResponse{Status: 503}},
 	} {
 		r := &Route{Direct: c.copied}
-		r.RestoreReason(&Route{Direct: c.original})
+		r.Restore(&Route{Direct: c.original})
 		testenv.Equal(t, name, r.Direct, c.want)
 	}
 }

@@ -2,7 +2,8 @@ package ir
 
 import "slices"
 
-// AmbiguousRouteName names the routes that reject other spellings of a guarded or closed route's path and host.
+// AmbiguousRouteName names the routes that reject other spellings of a guarded or closed route's path and host. Use it only to read
+// Envoy's configuration, which has no roles. Route.RejectsSpellings recognizes them in the IR.
 const AmbiguousRouteName = "chancery/ambiguous-request"
 
 // Guards are the checks that a request passes before a route forwards it. A nil field means that there is no such check.

@@ -22,6 +22,8 @@ type Route struct {
 	// Own marks a response that the gateway generates itself, such as a redirect to HTTPS or a rejection. The AuthService
 	// and RoutePolicies do not apply to such a route.
 	Own bool `json:"own,omitempty"`
+	// Role is RoleRule unless the gateway has added the route.
+	Role Role `json:"-"`
 	// Rule is the number of the rule in an HTTPRoute or GRPCRoute, starting at 1. It is 0 for other routes.
 	Rule uint32 `json:"-"`
 	// Defaults are added by the back end.
@@ -214,8 +216,10 @@ type DirectResponse struct {
 	// response has a route of its own.
 	Reason   Reason `json:"-"`
 	Replaces *Route `json:"-"`
-	// Protects are the objects whose guarded or closed requests the response rejects in other spellings. See AmbiguousRouteName.
+	// Protects are the objects whose guarded or closed requests the response rejects in other spellings. Spelled is the
+	// CommonPrefix of those requests as their rule writes them.
 	Protects []Origin `json:"-"`
+	Spelled  string   `json:"-"`
 	// Intended is the route with its backends and its known guards, if an unusable policy has closed it.
 	Intended *Route `json:"-"`
 	// FromPolicy marks the response of a RoutePolicy. Its route is not closed, whatever the status.

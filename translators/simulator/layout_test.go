@@ -60,7 +60,7 @@ func (g *generator) hostRoutes(conditions [][]ir.ValueMatch, redirects int) (rou
 	r := &ir.Route{Name: name, Direct: &ir.DirectResponse{Status: 200, Body: name},
 		ResponseHeaders: ir.HeaderChanges{Add: []ir.HeaderValue{{Name: "x-route", Value: name}, {Name: "x-path", Value: "%REQ(:PATH)%"}}}}
 	if g.chance(redirects) {
-		r = &ir.Route{Name: "insecure-redirect", Own: true, Redirect: &ir.Redirect{HTTPS: true, Code: 301}, Origins: []ir.Origin{{Name: name}}}
+		r = &ir.Route{Name: "insecure-redirect", Own: true, Role: ir.RoleRedirect, Redirect: &ir.Redirect{HTTPS: true, Code: 301}, Origins: []ir.Origin{{Name: name}}}
 	}
 	r.Match = ir.Match{PathKind: pick(g, ir.PathPrefix, ir.PathExact, ir.PathSegments), Path: pick(g, "/a", "/a/", "/a/b", "/ab", "/b", "/c", "/d"), IgnoreCase: g.chance(10)}
 	for _, headers := range conditions {

@@ -142,7 +142,7 @@ func TestListenerRanksByTheNameThatItServes(t *testing.T) {
 		"failed handshake":       {site{chain: &ir.FilterChain{TLS: &ir.DownstreamTLS{}}}, rejected},
 		"TCP":                    {site{chain: &ir.FilterChain{TCP: &ir.TCPChain{}}}, wildcard},
 		"no route configuration": {site{chain: httpChain("gone", "")}, 0},
-		"only a probe":           {site{route: &ir.Route{Origins: origin("Module", "ambassador")}}, 0},
+		"only a probe":           {site{route: &ir.Route{Role: ir.RoleProbe, Origins: origin("Module", "ambassador")}}, 0},
 		"only a 421":             {site{route: &ir.Route{Direct: &ir.DirectResponse{Status: 421, Reason: ir.ReasonMisdirected}}}, 0},
 		"host condition":         {when(exactValue(ir.HostHeader, "a.test")), exact},
 		"other host":             {when(exactValue(ir.HostHeader, "b.test")), wildcard},

@@ -132,7 +132,6 @@ func hostRank(p *ir.Program, r Request, l *ir.Listener) int {
 // servesRequests is false for the routes that a virtual host has even if no object routes its name: the probes of the Module
 // resource, and the route that sends a client to another connection.
 func servesRequests(r *ir.Route) bool {
-	isProbe := len(r.Origins) > 0 && r.Origins[0].Kind == "Module"
 	isMisdirected := r.Direct != nil && r.Direct.Reason == ir.ReasonMisdirected
-	return !isProbe && !isMisdirected
+	return !r.IsBuiltIn() && !isMisdirected
 }

@@ -64,7 +64,7 @@ func newSuccessorSearch(t *Tracker) *successorSearch {
 
 func (s *successorSearch) isUserRoute(r *ir.Route) bool {
 	isOwnResponse := r.Own && r.Forward == nil
-	return !isOwnResponse && len(r.Origins) > 0 && !s.isProbe(r)
+	return !isOwnResponse && len(r.Origins) > 0 && !r.IsBuiltIn()
 }
 
 func (s *successorSearch) table(v *ir.VirtualHost) *routeTable {

@@ -53,7 +53,7 @@ func closedNodes(all ...node) []node {
 	for _, n := range all {
 		if n.host != nil {
 			v := *n.host
-			everything := ir.Route{Name: "closed", Match: ir.Match{PathKind: ir.PathPrefix, Path: "/"}, Origins: v.Origins}
+			everything := ir.Route{Name: "closed", Role: ir.RoleRejection, Match: ir.Match{PathKind: ir.PathPrefix, Path: "/"}, Origins: v.Origins}
 			v.Routes = []*ir.Route{everything.Closed(503, true).Because(ir.ReasonModuleFailed)}
 			out = append(out, node{host: &v})
 		}
@@ -158,7 +158,7 @@ func decodeNode(i abi.Item, original node, origins []ir.Origin, kept bool) (node
 				r.ClearText = old.ClearText
 				r.Withheld = old.Withheld
 				r.Sources = old.Sources
-				r.RestoreReason(old)
+				r.Restore(old)
 				wasmroutes.RestoreMarks(r, old)
 				if reflect.DeepEqual(old, r) {
 					v.Routes[k] = old

@@ -38,7 +38,7 @@ func (c *Comparison) Diff(allowNewRoutes bool) access.Report {
 		LosesServiceGuard: c.losesServiceGuard}
 	r := comparer.Diff(c.old.compared, c.now.compared, c.now.Admitter.Tenant)
 	if c.scope.EveryGateway && c.now.coverage.adoptsAllRoutes() {
-		r.Changes = slices.DeleteFunc(r.Changes, exposesProbe)
+		r.Changes = slices.DeleteFunc(r.Changes, access.Change.ExposesProbe) // Other gateways have none.
 		r.Widens = len(r.Changes) > 0
 	}
 	isKnownGuard := func(w access.Weakening) bool {
@@ -63,12 +63,6 @@ func (c *Comparison) markAssumedGateways(changes []access.Change) {
 	for i, change := range changes {
 		changes[i].AssumedGateways = slices.DeleteFunc(slices.Clone(change.Gateways), isInInput)
 	}
-}
-
-// exposesProbe reports whether a change is only about the health probes that Chancery adds to each host. Other gateways have none.
-func exposesProbe(c access.Change) bool {
-	isBuiltIn := len(c.Route) == 1 && c.Route[0].Group == snapshot.EmissaryGroup && c.Route[0].Kind == "Module"
-	return c.Kind == access.Exposed && isBuiltIn && strings.HasPrefix(c.Request.Path, "/ambassador/v0/check_")
 }
 
 // Access adds to an access report the reasons why the cluster can behave differently from the compiled input. added are the

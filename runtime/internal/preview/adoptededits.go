@@ -12,7 +12,6 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/classify"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/frontend/ingress"
-	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // This file finds the edits that can widen access on another gateway, although they do not in Chancery's program.
@@ -103,7 +102,7 @@ func (s *side) pathsOf(route snapshot.Ref) (prefixes []string) {
 		return []string{""}
 	}
 	for _, r := range s.routes()[route] {
-		if r.Redirect == nil && r.Name != ir.AmbiguousRouteName {
+		if r.Redirect == nil && !r.RejectsSpellings() {
 			// Chancery reads a regular expression in an Ingress as text, unless a Wasm module translates it.
 			prefix := r.Match.CommonPrefix()
 			prefixes = append(prefixes, strings.TrimRight(prefix[:strings.IndexAny(prefix+"(", "([.*?")], "/"))

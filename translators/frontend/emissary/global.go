@@ -156,10 +156,11 @@ func (l *translation) probe(p probe) {
 	c.Name = clustername.Tagged(c, "", l.scratch[:0])
 	l.out.Join(&ir.Fragments{Clusters: []*ir.Cluster{c}})
 	r := &ir.Route{
-		Name: p.name, Match: ir.Match{PathKind: ir.PathPrefix, Path: p.prefix}, Origins: l.origins(),
+		Name: p.name, Role: ir.RoleDiagnostics, Match: ir.Match{PathKind: ir.PathPrefix, Path: p.prefix}, Origins: l.origins(),
 		Forward: &ir.Forward{Clusters: []ir.WeightedCluster{{Cluster: c.Name}}, PrefixRewrite: &p.rewrite, TimeoutMillis: 10000},
 	}
 	if p.bypassAuth {
+		r.Role = ir.RoleProbe
 		setFilter(r, ir.FilterExtAuthz, &ir.ExtAuthzRoute{Disabled: true})
 	}
 	pattern := ir.HostPattern{Kind: ir.HostEvery}

@@ -248,7 +248,7 @@ func (x *pathSearch) reachedBefore(w *Widening, service string, swap pathSwap, p
 func (x *pathSearch) bypassing(w *Widening, service string, f *forwarder, r request, prefix string) (out []condition, ok bool) {
 	conn, table := w.site.conn, w.site.tables.base
 	harmless := func(route *ir.Route) bool {
-		if builtIn(route.Origins) {
+		if route.IsBuiltIn() {
 			return true
 		}
 		forwardsAlike := route.Forward != nil && sameRewrite(route, f.route) && slices.Contains(conn.base.services(route), service)

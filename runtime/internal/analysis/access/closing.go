@@ -305,7 +305,7 @@ func (c *Closer) closingRoute(open *ir.Route, exclusions func() *exclusionIndex,
 			}
 		}
 	}
-	requests := ir.Route{Name: closedName, Match: narrowed(match, x.conditions, x.coarse), Origins: []ir.Origin{}}
+	requests := ir.Route{Name: closedName, Role: ir.RoleRejection, Match: narrowed(match, x.conditions, x.coarse), Origins: []ir.Origin{}}
 	a.route = requests.Closed(http.StatusServiceUnavailable, true).Because(ir.ReasonFailClosed)
 	a.route.Direct.Replaces = open
 	if x.cause != (ir.Origin{}) {

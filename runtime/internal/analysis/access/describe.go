@@ -59,13 +59,13 @@ func (d *differ) describeRerouted(c *Change, w *Widening) bool {
 		return d.describeRewrite(c, w, kept)
 	case d.switchesColor(w):
 		return false
-	case builtIn(w.BaselineOrigins):
+	case w.Baseline.IsBuiltIn():
 		// GET /ambassador/v0/check_alive reached no user's backend before.
 		c.Kind = Exposed
 		c.Message += "; before, it reached Chancery's probes or diagnostics"
 	case d.changesTenant(w):
 		c.Message += "; before, it reached another tenant's backend, " + targets(w.BaselineBackends)
-	case w.NewRoute || builtIn(w.Origins):
+	case w.NewRoute || w.Route.IsBuiltIn():
 		// A new route for /metrics publishes its backend, even though the route for / took GET /metrics before.
 		c.Kind = Exposed
 		c.Message += reached
@@ -82,7 +82,7 @@ func (d *differ) describeRerouted(c *Change, w *Widening) bool {
 
 // changesTenant reports whether a further tenant receives the requests. With POST /login, it would receive passwords.
 func (d *differ) changesTenant(w *Widening) bool {
-	if builtIn(w.Origins) {
+	if w.Route.IsBuiltIn() {
 		return false
 	}
 	now := owners(w.Backends, w.Origins, d.tenant)
@@ -146,7 +146,7 @@ func (d *differ) describeMove(c *Change, w *Widening, services []string) bool {
 
 // addGuardedPath adds to a change that the route also reaches a path that another route guards.
 func (d *differ) addGuardedPath(c *Change, w *Widening, services []string) {
-	if !d.complete || w.Route == nil || builtIn(w.Origins) {
+	if !d.complete || w.Route == nil || w.Route.IsBuiltIn() {
 		return
 	}
 	for _, index := range []*backendIndex{&d.paths.base, &d.paths.next} {

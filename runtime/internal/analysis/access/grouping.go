@@ -3,9 +3,9 @@ package access
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // routeChanges are the changes that one edit makes to the matches of one route object. The text formats print them as one.
@@ -29,7 +29,7 @@ func groupByRoute(changes []Change) (groups []routeChanges) {
 	positions := map[string]int{}
 	for _, c := range changes {
 		// Every new host answers the health probes. They are ordered last, and listed only if nothing else certainly opens.
-		if c.exposesProbe() && slices.ContainsFunc(groups, func(g routeChanges) bool { return g.Certain }) {
+		if c.ExposesProbe() && slices.ContainsFunc(groups, func(g routeChanges) bool { return g.Certain }) {
 			continue
 		}
 		key := fmt.Sprintln(c.label(), c.Request == nil, c.Route, c.Responsible, c.Gateways, c.RemainingGuards, c.weakened(), c.CountsBecause)
@@ -46,8 +46,9 @@ func groupByRoute(changes []Change) (groups []routeChanges) {
 	return groups
 }
 
-func (c Change) exposesProbe() bool {
-	return c.Kind == Exposed && builtIn(c.Route) && strings.HasPrefix(c.Request.Path, "/ambassador/v0/check_")
+// ExposesProbe reports whether the change is only about the health probes that Chancery adds to each host.
+func (c Change) ExposesProbe() bool {
+	return c.Kind == Exposed && c.role == ir.RoleProbe
 }
 
 // distinctOthers leaves out a request for "a.test:1" if the same request for "a.test" has the same effect.

@@ -15,7 +15,7 @@ import (
 const hostIsNew = "its host had no route to a backend"
 
 // isNewRoute reports whether the widening is that of a user's route with a new match.
-func isNewRoute(w *Widening) bool { return w.NewRoute && !builtIn(w.Origins) }
+func isNewRoute(w *Widening) bool { return w.NewRoute && !w.Route.IsBuiltIn() }
 
 // whyCounted returns why a new route counts as widening despite AllowNewRoutes. It returns "" if the change only adds a route to
 // a host that already has forwarding routes, with all the guards of that host's other routes in both programs.
@@ -28,7 +28,7 @@ func (d *differ) whyCounted(w *Widening, c *Change) string {
 		return "its requests or backend paths have stricter guards on another route"
 	case c.Kind != Exposed:
 		return "it takes requests from another tenant's backend"
-	case builtIn(w.BaselineOrigins):
+	case w.Baseline.IsBuiltIn():
 		return "it takes requests from Chancery's probes or diagnostics"
 	case protects(w.Baseline):
 		return "its requests were rejected or redirected to HTTPS"
@@ -125,7 +125,7 @@ func (d *differ) hostHadRoutes(w *Widening) bool {
 	excludesHost := func(c condition) bool { return c.field == hostField && !d.paths.solver.holds(c, host, true) }
 	wanted := d.narrowestName(d.causes.now.Admitted, w.Route, w.site.domains.next, host)
 	forwards := func(r *ir.Route) bool {
-		return r.Forward != nil && !builtIn(r.Origins) && hostname.Covers(wanted, d.narrowestName(d.causes.old.Admitted, r, w.site.domains.base, host))
+		return r.Forward != nil && !r.IsBuiltIn() && hostname.Covers(wanted, d.narrowestName(d.causes.old.Admitted, r, w.site.domains.base, host))
 	}
 	servesHost := func(i int) bool {
 		return !slices.ContainsFunc(table.rules[i].conditions, excludesHost) && slices.ContainsFunc(table.rules[i].routes, forwards)
@@ -172,7 +172,7 @@ func (d *differ) peersOf(s side, table *ruleTable, host string) []*ir.Route {
 		for _, r := range table.rules[i].routes {
 			var id string
 			switch {
-			case builtIn(r.Origins):
+			case r.IsBuiltIn():
 				continue
 			case r.Forward != nil:
 				id = servedRoute{s, r}.guardKey()

@@ -156,7 +156,7 @@ type routeKey struct {
 func (s *removalSearch) examines(origins []ir.Origin, name string) bool {
 	k := routeKey{owner(origins), name}
 	switch {
-	case len(origins) == 0 || builtIn(origins):
+	case len(origins) == 0:
 		return false
 	case s.limit > 0 && len(s.examined) == s.limit && !s.examined[k]:
 		s.more = true

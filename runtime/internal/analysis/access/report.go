@@ -59,6 +59,8 @@ type Change struct {
 	wasDenied bool
 	// destination names the backends or the fixed response, as Message does.
 	destination string
+	// role is that of the route that serves Request.
+	role ir.Role
 }
 
 // Diff compares two results. tenant returns the Tenant of a namespace, or ""; a namespace without one counts as its own tenant.
@@ -155,11 +157,14 @@ type changeList struct {
 func (l *changeList) add(c Change, w *Widening) {
 	id := c.Message + names(c.Responsible)
 	for _, r := range []*ir.Route{w.Route, w.Baseline} {
-		if r != nil && !builtIn(r.Origins) {
+		if r != nil && !r.IsBuiltIn() {
 			id += routeID(r)
 		}
 	}
 	c.Hosts = []string{c.Request.Host}
+	if w.Route != nil {
+		c.role = w.Route.Role
+	}
 	at, listed := l.positions[id]
 	if !listed {
 		if l.positions == nil {
@@ -171,8 +176,9 @@ func (l *changeList) add(c Change, w *Widening) {
 	}
 	first := &l.changes[at]
 	first.Hosts = append(first.Hosts, c.Hosts...)
-	if builtIn(w.Origins) && !w.Uncertain && len(c.Request.Path) < len(first.Request.Path) {
+	if w.Route.IsBuiltIn() && !w.Uncertain && len(c.Request.Path) < len(first.Request.Path) {
 		first.Request, first.Certain = c.Request, c.Certain // the diagnostics page matters more than the probes below it
+		first.role = c.role
 	}
 	for _, gateway := range c.Gateways {
 		if i, found := slices.BinarySearchFunc(first.Gateways, gateway, snapshot.Ref.Compare); !found {
@@ -186,18 +192,13 @@ func (l *changeList) add(c Change, w *Widening) {
 func (l *changeList) ordered() []Change {
 	var users, own []Change
 	for _, c := range l.changes {
-		if builtIn(c.Route) {
+		if c.role == ir.RoleProbe || c.role == ir.RoleDiagnostics {
 			own = append(own, c)
 		} else {
 			users = append(users, c)
 		}
 	}
 	return append(users, own...)
-}
-
-// builtIn reports whether the origins are those of Chancery's probe and diagnostics routes, which are reported last, as one route.
-func builtIn(origins []ir.Origin) bool {
-	return len(origins) == 1 && origins[0].Group == snapshot.EmissaryGroup && origins[0].Kind == "Module"
 }
 
 func protocol(p *ir.Program, w *Widening) string {

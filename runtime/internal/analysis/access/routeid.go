@@ -21,5 +21,5 @@ func IDOf(r *ir.Route) (id RouteID, isWritten bool) {
 	if r.Rule == 0 {
 		id.name, _, _ = strings.Cut(r.Name, "+") // A Wasm module's variants of a route have a suffix such as "+1".
 	}
-	return id, !r.Own && len(r.Origins) > 0 && !builtIn(r.Origins)
+	return id, !r.Own && len(r.Origins) > 0 && !r.IsBuiltIn()
 }

@@ -178,7 +178,7 @@ func (c *connection) needsPairing(route *ir.Route, twin *rule) bool {
 		return false
 	}
 	if c.removal != nil {
-		return !c.removal.isKept(route, twin) && c.removal.examines(route.Origins, route.Name+route.Match.Path)
+		return !route.IsBuiltIn() && !c.removal.isKept(route, twin) && c.removal.examines(route.Origins, route.Name+route.Match.Path)
 	}
 	return true
 }

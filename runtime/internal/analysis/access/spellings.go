@@ -11,12 +11,6 @@ import (
 //   - GET /ADMIN does not reach an open / in the next program, so it is not an example of a change;
 //   - it reached no backend in the baseline, so a new open route for /ADMIN widens access.
 
-// spelledSlash is the regular expression that a rejection has for each slash of the guarded path.
-var spelledSlash = strings.TrimSuffix((&ir.Match{PathKind: ir.PathPrefix, Path: "/"}).PathSpellings(), ".*")
-
-// nginxSlash is the same for a rejection of the ingress-nginx module.
-const nginxSlash = `(?:(?:/|%2[fF])+)`
-
 // rejected returns the conditions of a rejection that takes the request before the rule at a position, or nil.
 func (t *ruleTable) rejected(s *solver, r request, position int, strippedPort string) []condition {
 	before := len(t.rules[position].rejections)
@@ -95,13 +89,15 @@ func (t *ruleTable) unlessRejected(s *solver, r request, strippedPort string) []
 func rejectionRule(route *ir.Route, strippedPort string) *rule {
 	r := newRule(&route.Match, strippedPort)
 	r.total = true
+	if len(route.Direct.Spelled) > len(r.prefix) {
+		r.prefix = route.Direct.Spelled
+	}
 	for _, c := range r.conditions {
 		switch {
 		case c.invert:
 		case c.field == hostField && c.kind == ir.ValuePrefix:
 			r.host = hostKey(c.value)
 		case c.field == pathField:
-			c.value = strings.ReplaceAll(c.value, spelledSlash, "/")
 			if prefix := c.literalPrefix(); len(prefix) > len(r.prefix) {
 				r.prefix = prefix
 			}

@@ -114,7 +114,7 @@ func (d *routeDiff) comesWithHost(r *ir.Route, domain string, others map[string]
 		}
 	}
 	isChancerys := r.Own && len(r.Origins) == 0
-	return isChancerys || ownerOf(r).Kind == "Module" || d.inWildcard[wildcard][d.contentOf(r)]
+	return isChancerys || r.IsBuiltIn() || d.inWildcard[wildcard][d.contentOf(r)]
 }
 
 // contentOf returns a route as JSON, without its name and origins.

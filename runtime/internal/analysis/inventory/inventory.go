@@ -155,7 +155,7 @@ func (l lister) httpRoutes() (rows []Route) {
 }
 
 func (l lister) httpRoute(r *ir.Route, chain *ir.FilterChain) Route {
-	row := Route{Path: r.Match.Path, Match: conditions(&r.Match), compiled: r, isProbe: isProbe(r)}
+	row := Route{Path: r.Match.Path, Match: conditions(&r.Match), compiled: r, isProbe: r.Role == ir.RoleProbe}
 	row.setGuards(ir.GuardsOf(chain, r))
 	switch {
 	case r.Forward != nil:
@@ -177,12 +177,6 @@ func (l lister) httpRoute(r *ir.Route, chain *ir.FilterChain) Route {
 		}
 	}
 	return l.withObject(row, cmp.Or(r.Origins...), r)
-}
-
-// isProbe reports whether a route is one of the gateway's two health probes, and not a user's route for the same path.
-func isProbe(r *ir.Route) bool {
-	isProbePath := r.Match.Path == "/ambassador/v0/check_alive" || r.Match.Path == "/ambassador/v0/check_ready"
-	return isProbePath && cmp.Or(r.Origins...).Kind == "Module"
 }
 
 func conditions(m *ir.Match) (out []string) {

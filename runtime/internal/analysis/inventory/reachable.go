@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -111,7 +110,7 @@ func isListed(r *ir.Route) bool {
 }
 
 func hostNames(r *ir.Route, v *ir.VirtualHost) []string {
-	if cmp.Or(r.Origins...).GroupKind() == v3alpha1.KindModule {
+	if r.IsBuiltIn() {
 		return []string{"*"} // Every host would repeat the probes.
 	}
 	names := r.Match.HostsOn(v.Domains)

@@ -292,11 +292,11 @@ var fields = map[string]field{
 
 // notWalked lists the fields that have code of their own, or are not settings. The tests give the reasons for the latter.
 var notWalked = map[string]string{
-	"Route":              "Name Match Forward Rule Defaults Split Policies Filters Features Origins Sources ClearText",
+	"Route":              "Name Match Forward Role Rule Defaults Split Policies Filters Features Origins Sources ClearText",
 	"Forward":            "Clusters TimeoutMillis",
 	"WeightedCluster":    "Cluster Weight",
 	"Mirror":             "Origins",
-	"DirectResponse":     "Replaces Intended FromPolicy",
+	"DirectResponse":     "Replaces Intended FromPolicy Spelled",
 	"CORS":               "OriginRegex Global",
 	"ErrorResponse":      "Status",
 	"Cluster":            "Name StatName Host Port EndpointSet Service Namespace HTTP2 HTTPVersion CircuitBreakers ClusterIP DNSName ForwardAuth SecretHeaders TrafficDefaults Origins Sources",

@@ -81,7 +81,7 @@ func (e *Explainer) Request(trace *simulator.Trace) []string {
 				c = t.listeners.closedHosts[slices.MaxFunc(domains, func(a, b string) int { return len(a) - len(b) })]
 			}
 			found.add("", t.describe(route, failure{cause: c}))
-		case o.Matched != nil && failsClosed(o.Matched) && o.Matched.Name != ir.AmbiguousRouteName:
+		case o.Matched != nil && failsClosed(o.Matched) && !o.Matched.RejectsSpellings():
 			found.add("", t.describe(route, failure{cause: closedCause(o.Matched)}))
 		}
 		for _, share := range o.Clusters {

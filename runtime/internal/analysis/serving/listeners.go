@@ -113,7 +113,9 @@ func (x *listeners) addStream(p *ir.Program, l *ir.Listener, chain *ir.FilterCha
 }
 
 // closesHost reports whether the route stands for all routes of a closed host.
-func closesHost(r *ir.Route) bool { return r.Name == "closed" && r.Own && failsClosed(r) }
+func closesHost(r *ir.Route) bool {
+	return r.Role == ir.RoleRejection && (r.Direct.Reason == ir.ReasonInvalidHost || r.Direct.Reason == ir.ReasonModuleFailed)
+}
 
 func (x *listeners) addClosedHost(v *ir.VirtualHost, get func(snapshot.Ref) *snapshot.Object) {
 	closed := cause{reason: Closed, status: http.StatusServiceUnavailable}

@@ -10,7 +10,6 @@ import (
 	"github.com/agnivade/levenshtein"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
-	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
@@ -60,7 +59,7 @@ func (e *Explainer) Nearest(trace *simulator.Trace) (sentences []string) {
 
 // isWrittenByUser is false for the gateway's own responses and probes.
 func isWrittenByUser(r *ir.Route) bool {
-	return !r.Own && len(r.Origins) > 0 && r.Origins[0].GroupKind() != v3alpha1.KindModule
+	return !r.Own && len(r.Origins) > 0 && !r.IsBuiltIn()
 }
 
 // suggestions are keyed by the host or path.

@@ -70,6 +70,7 @@ func (t *translation) apply(in *input, text []byte) error {
 				r.Route.Defaults = ir.TrafficDefaults{Backends: f.Route.Defaults.Backends}
 			}
 		}
+		recordRejections(replacements)
 		routes = append(routes, t.place(f, replacements)...)
 	}
 	t.fragments.Routes, t.fragments.Defaults = routes, out.Defaults
@@ -158,7 +159,7 @@ func routeErrors(r *ir.Route) []snapshot.Diagnostic {
 // complete restores the fields of a route that a module cannot write, and resolves its clusters and new features.
 func (t *translation) complete(r, original *ir.Route, bindings []binding, clusters map[string]*resolvedCluster) {
 	r.Name, r.Origins, r.Rule, r.Own = original.Name, original.Origins, original.Rule, r.Own && r.Forward == nil
-	r.RestoreReason(original)
+	r.Restore(original)
 	r.Sources = original.Sources.With(replacedSettings(r, original)...)
 	use := func(name *string) {
 		if c := clusters[*name]; c != nil && c.err != nil {

@@ -13,11 +13,6 @@ import (
 // UnderscoresFilter is the filter that a route with DropUnderscores enables, or its virtual host.
 const UnderscoresFilter = "chancery.underscores"
 
-// IsProbe reports whether a route is one of the liveness, readiness and diagnostics routes, which every virtual host has.
-func IsProbe(r *ir.Route) bool {
-	return len(r.Origins) == 1 && r.Origins[0].Kind == "Module" && r.Origins[0].Group == "getambassador.io"
-}
-
 // UnderDefaults converts the encoding of a forwarding route for a virtual host with defaults.
 func UnderDefaults(r *ir.Route, route []byte) []byte {
 	without := func(message []byte, fields ...protowire.Number) []byte {
@@ -25,9 +20,9 @@ func UnderDefaults(r *ir.Route, route []byte) []byte {
 		return message
 	}
 	switch {
-	case IsProbe(r) && r.Forward.Retry != nil:
+	case r.IsBuiltIn() && r.Forward.Retry != nil:
 		return route
-	case IsProbe(r): // An empty retry policy cancels that of the virtual host.
+	case r.IsBuiltIn(): // An empty retry policy cancels that of the virtual host.
 		return wire.ReplaceFields(route, fieldRouteForward, func(action []byte) []byte {
 			return wire.AppendFramed(slices.Clip(action), fieldActionRetryPolicy, nil)
 		})

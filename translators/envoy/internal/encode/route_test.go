@@ -122,24 +122,6 @@ func TestMissingDenominatorIsReportedOnce(t *testing.T) {
 	}
 }
 
-func TestProbesComeOnlyFromEmissarysModuleResource(t *testing.T) {
-	t.Parallel()
-	module := ir.Origin{Group: "getambassador.io", Kind: "Module"}
-	for name, tc := range map[string]struct {
-		origins []ir.Origin
-		want    bool
-	}{
-		"Module resource": {[]ir.Origin{module}, true},
-		"other group":     {[]ir.Origin{{Group: "example.com", Kind: "Module"}}, false},
-		"other kind":      {[]ir.Origin{{Group: module.Group, Kind: "Mapping"}}, false},
-		"further origin":  {[]ir.Origin{module, {Kind: "Ingress"}}, false},
-	} {
-		if got := IsProbe(&ir.Route{Origins: tc.origins}); got != tc.want {
-			t.Errorf("%s: got %v", name, got)
-		}
-	}
-}
-
 func TestIdleTimeoutOutlastsAllTriesOfARequest(t *testing.T) {
 	t.Parallel()
 	perTry := new(int64(200_000))

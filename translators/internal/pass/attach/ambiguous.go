@@ -95,7 +95,7 @@ func hasGuard(features []*ir.Feature, guard *ir.Feature) bool {
 // bypassesAuthService reports whether the route forwards requests without asking the AuthService, if there is one.
 func bypassesAuthService(r *ir.Route) bool {
 	auth, _ := r.Filters[ir.FilterExtAuthz].(*ir.ExtAuthzRoute)
-	return r.Forward != nil && auth != nil && auth.Disabled && !isProbe(r)
+	return r.Forward != nil && auth != nil && auth.Disabled && r.Role != ir.RoleProbe
 }
 
 // isProtected reports whether the route is closed or may have guards. With authService, that counts as one.
@@ -109,7 +109,7 @@ func takesAllRequests(r *ir.Route) bool {
 }
 
 func needsAuthService(r *ir.Route) bool {
-	return r.Forward != nil && !r.Own && !bypassesAuthService(r) && !isProbe(r)
+	return r.Forward != nil && !r.Own && !bypassesAuthService(r) && r.Role != ir.RoleProbe
 }
 
 func hasSpellings(m *ir.Match) bool { return !matchesAllPaths(m) || hostNameAt(m) >= 0 }
@@ -127,7 +127,8 @@ func (x *spellingPass) reject(own, dotted []*ir.Route) rewrittenList {
 		if !isProtected(r, authService) {
 			continue
 		}
-		needsRejection := (hasSpellings(&r.Match) || len(r.Match.Query) > 0) && !isOverlapCopy(r)
+		// A copy matches the spellings of the guarded path itself, and so does a response that has closed some of its requests.
+		needsRejection := (hasSpellings(&r.Match) || len(r.Match.Query) > 0) && !isPartOfCopy(r)
 		if i < len(dotted) || needsRejection {
 			protected = append(protected, i)
 		}
@@ -150,7 +151,7 @@ func (x *spellingPass) reject(own, dotted []*ir.Route) rewrittenList {
 			continue
 		}
 		// As /../admin, the request /shop../admin would skip the guard that /shop/admin inherits.
-		hasGuardedPart := (i > 0 && isOverlapCopy(own[i-1])) || slices.ContainsFunc(r.Features, isRestriction)
+		hasGuardedPart := (i > 0 && isPartOfCopy(own[i-1])) || slices.ContainsFunc(r.Features, isRestriction)
 		if hasGuardedPart || leavesDirectory(r) {
 			index.add(len(dotted)+i, x.spellings.of(r).ofDotSegments())
 		}
@@ -164,9 +165,16 @@ func (x *spellingPass) reject(own, dotted []*ir.Route) rewrittenList {
 	return t
 }
 
+func isPartOfCopy(r *ir.Route) bool {
+	if r.Direct != nil && r.Direct.Replaces != nil {
+		r = r.Direct.Replaces
+	}
+	return r.Role == ir.RoleCopy
+}
+
 // mayMakeDotSegment is a quick test that avoids most calls of dotSegmentRoute.
 func mayMakeDotSegment(r *ir.Route) bool {
-	if !hasRewrite(r) || isOverlapCopy(r) {
+	if !hasRewrite(r) || r.Role == ir.RoleCopy {
 		return false
 	}
 	return r.Forward.RegexRewrite != nil || (r.Match.PathKind == ir.PathPrefix && !strings.HasSuffix(r.Match.Path, "/"))

@@ -201,7 +201,7 @@ func (x *clearHost) redirect(r *ir.Route, port uint32, conditions ...ir.ValueMat
 		port = 0
 	}
 	// With the rule's name, logs and diff --running attribute the redirect to its object.
-	out := &ir.Route{Name: r.Name, Own: true, Match: r.Match, Origins: r.Origins}
+	out := &ir.Route{Name: r.Name, Own: true, Role: ir.RoleRuleRedirect, Match: r.Match, Origins: r.Origins}
 	out.Redirect = &ir.Redirect{HTTPS: true, Port: port, Code: http.StatusPermanentRedirect}
 	out.Match.Headers = slices.Concat(r.Match.Headers, conditions, []ir.ValueMatch{notHTTPS})
 	if !x.port.overwritesProto {

@@ -47,7 +47,7 @@ func (x *spellingPass) updateDotted(t *ir.RouteTable[ambiguousTable]) bool {
 }
 
 func forwardsAnyHost(r *ir.Route) bool {
-	return r.Forward != nil && !r.Own && !isProbe(r) && !slices.ContainsFunc(r.Match.Headers, requiresHost)
+	return r.Forward != nil && !r.Own && r.Role != ir.RoleProbe && !slices.ContainsFunc(r.Match.Headers, requiresHost)
 }
 
 func requiresHost(h ir.ValueMatch) bool { return h.Name == ir.HostHeader && !h.Invert }

@@ -154,7 +154,7 @@ func (p *pass) allLayers(r *ir.Route, inherited []layer) (layers []layer) {
 		return nil
 	}
 	layers = p.withSelected(inherited, r)
-	if len(layers) > 0 && (r.IsChallenge() || isProbe(r)) {
+	if len(layers) > 0 && (r.IsChallenge() || r.Role == ir.RoleProbe) {
 		layers = nil
 	}
 	// A client can repeat a request until it reaches any member of a canary group.
@@ -206,12 +206,6 @@ func (p *pass) withSelected(inherited []layer, r *ir.Route) []layer {
 		return inherited
 	}
 	return slices.Concat(wide, inherited, narrow, split)
-}
-
-// isProbe reports whether the route is the liveness or readiness probe, which also bypass the AuthService.
-func isProbe(r *ir.Route) bool {
-	auth, _ := r.Filters[ir.FilterExtAuthz].(*ir.ExtAuthzRoute)
-	return auth != nil && auth.Disabled && len(r.Origins) > 0 && r.Origins[0].GroupKind() == v3alpha1.KindModule
 }
 
 // ruleOf returns the rule that the route came from, or the zero value.

@@ -237,6 +237,7 @@ func (t *overlapTable) copyFor(heir *rule, o overlap) *rule {
 		}
 		m.Headers, m.Query = conditions.Headers, slices.Concat(m.Query, conditions.Query)
 		made := t.inherit(heir, m, o.guards)
+		made.rule.Role = ir.RoleCopy
 		made.rule.Features = withCallbacksOf(from, heir, made.rule.Features)
 		return made
 	})
@@ -285,11 +286,6 @@ func withCallbacksOf(from, heir *rule, features []*ir.Feature) []*ir.Feature {
 		login.OIDC.RedirectPath, login.OIDC.LogoutPath = f.OIDC.Paths(&from.Match)
 		return &login
 	})
-}
-
-// isOverlapCopy reports whether copyFor has made the route, which then matches the spellings of the guarded path itself.
-func isOverlapCopy(r *ir.Route) bool {
-	return slices.ContainsFunc(r.Match.Headers, func(h ir.ValueMatch) bool { return h.Within != "" })
 }
 
 // plainPattern returns a regular expression for paths in only their own spelling.

@@ -120,7 +120,7 @@ func mayInherit(r *ir.Route) bool {
 		return false
 	}
 	overlaps := r.Match.PathKind == ir.PathRegex || hasRewrite(r) || slices.ContainsFunc(r.Match.Headers, isClientHeader)
-	return overlaps && !r.IsChallenge() && !isProbe(r)
+	return overlaps && !r.IsChallenge() && r.Role != ir.RoleProbe
 }
 
 func isClientHeader(h ir.ValueMatch) bool { return !strings.HasPrefix(h.Name, ":") }

@@ -46,7 +46,7 @@ func (s *Stage) AnswerPreflights(objects *snapshot.Snapshot, p *ir.Program) *ir.
 func (s *Stage) withPreflights(routes []*ir.Route) (out []*ir.Route) {
 	var forOptions []int
 	for i, r := range routes {
-		if matchedMethod(&r.Match) == http.MethodOptions && r.Name != ir.AmbiguousRouteName {
+		if matchedMethod(&r.Match) == http.MethodOptions && !r.RejectsSpellings() {
 			forOptions = append(forOptions, i)
 		}
 	}
@@ -168,7 +168,7 @@ func preflightRoute(r *ir.Route) *ir.Route {
 	// As on a rule without a method, only the IP lists precede the CORS filter.
 	lists := slices.DeleteFunc(slices.Clone(r.Features), func(f *ir.Feature) bool { return f == nil || f.Addresses == nil })
 	return &ir.Route{
-		Name: "chancery/preflight", Match: match, Own: true, Origins: []ir.Origin{},
+		Name: "chancery/preflight", Match: match, Own: true, Role: ir.RolePreflight, Origins: []ir.Origin{},
 		Direct: &ir.DirectResponse{Status: http.StatusOK, Replaces: r},
 		CORS:   r.CORS, ResponseHeaders: r.ResponseHeaders, Features: lists,
 	}

@@ -129,7 +129,7 @@ func (x *routeIndex) rejectRepeatedParameters(i int) {
 		if rejection != nil && fitsWithQuery(twice, x.spellings.limit) {
 			m := rejection.Match
 			m.Headers = append(slices.Clip(m.Headers), ir.ValueMatch{Name: targetHeader, Kind: ir.ValueRegex, Value: twice})
-			x.add(positions[at], rejectionOf(m, r))
+			x.add(positions[at], rejectionOf(m, rejection))
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/translators/internal/traffic"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -89,5 +88,5 @@ func acceptsResponse(r *ir.Route) bool {
 // keepsDestination reports whether the route is exempt from a policy's rewrite and response. ACME challenges and probes inherit no
 // guards, so a rewrite would expose other paths of their backends. The diagnostics route has the control plane as its backend.
 func keepsDestination(r *ir.Route) bool {
-	return r.IsChallenge() || r.Origins[0].GroupKind() == v3alpha1.KindModule
+	return r.IsChallenge() || r.IsBuiltIn()
 }

@@ -69,15 +69,20 @@ func ambiguousRoute(r *ir.Route, limit uint32, all bool) *ir.Route {
 	if all {
 		m = withQuerySpellings(m, limit)
 	}
-	return rejectionOf(m, r)
+	rejection := rejectionOf(m, r)
+	rejection.Direct.Spelled = r.Match.CommonPrefix()
+	return rejection
 }
 
 // rejectionOf returns a route that rejects the requests of m. It protects the given routes, or the same objects as another rejection.
 func rejectionOf(m ir.Match, protected ...*ir.Route) *ir.Route {
 	m.Fraction = nil
-	rejection := (&ir.Route{Name: ir.AmbiguousRouteName, Match: m, Origins: []ir.Origin{}}).Closed(http.StatusForbidden, true)
+	rejection := (&ir.Route{Name: ir.AmbiguousRouteName, Role: ir.RoleRejection, Match: m, Origins: []ir.Origin{}}).Closed(http.StatusForbidden, true)
 	for _, r := range protected {
 		rejection.Direct.Protects = append(rejection.Direct.Protects, r.Causes()...)
+		if r.RejectsSpellings() {
+			rejection.Direct.Spelled = r.Direct.Spelled
+		}
 	}
 	return rejection.Because(ir.ReasonAmbiguous)
 }

@@ -55,7 +55,7 @@ func (x *routeIndex) fill(protected []int) {
 	x.byQuery = map[queryKey][]int{}
 	isFirst := true
 	for i, r := range x.routes {
-		if r.Forward == nil || isProbe(r) || i < x.dotted {
+		if r.Forward == nil || r.Role == ir.RoleProbe || i < x.dotted {
 			continue
 		}
 		if i > 0 && isBlocked(x.routes[i-1]) && sameMatch(x.routes[i-1], r) { // the evaluator has closed all its requests

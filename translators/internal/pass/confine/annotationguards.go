@@ -137,7 +137,7 @@ func needsGuard(r *ir.Route, guard emissary.Guard) bool {
 	exceptBypass := ir.Closure{ExceptAuthBypass: true}
 	bypassesAuth := !exceptBypass.Covers(r)
 	// If a load balancer's probe failed, the tenants' routes would stop too.
-	isProbe := bypassesAuth && isModule(r.Origins[0])
+	isProbe := r.Role == ir.RoleProbe
 	isExempt := bypassesAuth && guard == emissary.GuardAuthorization
 	if isProbe || isExempt {
 		return false

@@ -73,8 +73,8 @@ func (c *Copies) Check(p *ir.Program) []snapshot.Diagnostic {
 	return c.diagnostics
 }
 
-// isUserRoute reports whether the route comes from an object other than the Module resource, which adds the probes.
-func isUserRoute(r *ir.Route) bool { return len(r.Origins) > 0 && r.Origins[0].Kind != "Module" }
+// isUserRoute reports whether the route comes from a user's object.
+func isUserRoute(r *ir.Route) bool { return len(r.Origins) > 0 && !r.IsBuiltIn() }
 
 // example returns the object of the first route with many copies.
 func (c *Copies) example() ir.Origin {

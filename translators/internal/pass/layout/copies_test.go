@@ -12,7 +12,7 @@ import (
 
 // withUnreportedRoutes puts routes first that must not become the example of a diagnostic.
 func withUnreportedRoutes(routes []*ir.Route) []*ir.Route {
-	probe := edited(route("/probe"), func(r *ir.Route) { r.Origins[0].Kind = "Module" })
+	probe := edited(route("/probe"), func(r *ir.Route) { r.Role = ir.RoleProbe })
 	return slices.Concat([]*ir.Route{httpsRedirect("/"), probe}, routes)
 }
 

@@ -32,7 +32,7 @@ type part struct {
 
 // noOtherHosts replaces the virtual host for other certificates' hosts, which the only listener on a Gateway's port lacks.
 var noOtherHosts = &ir.VirtualHost{Name: "misdirected", Routes: []*ir.Route{{
-	Name: "misdirected", Own: true, Match: ir.Match{PathKind: ir.PathPrefix, Path: "/"},
+	Name: "misdirected", Own: true, Role: ir.RoleRejection, Match: ir.Match{PathKind: ir.PathPrefix, Path: "/"},
 	Direct: &ir.DirectResponse{Status: http.StatusMisdirectedRequest, Reason: ir.ReasonMisdirected},
 }}}
 

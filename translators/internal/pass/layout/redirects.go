@@ -16,7 +16,7 @@ import (
 // isRedirectToHTTPS reports whether the route is such a redirect and does nothing else.
 func isRedirectToHTTPS(r *ir.Route) bool {
 	changes := func(h *ir.HeaderChanges) bool { return len(h.Add)+len(h.Remove) > 0 }
-	return r.Own && r.Redirect != nil && *r.Redirect == ir.Redirect{HTTPS: true, Code: 301} && r.Name == "insecure-redirect" &&
+	return r.Role == ir.RoleRedirect && r.Redirect != nil && *r.Redirect == ir.Redirect{HTTPS: true, Code: 301} &&
 		r.CORS == nil && len(r.Filters)+len(r.Features) == 0 && !changes(&r.RequestHeaders) && !changes(&r.ResponseHeaders)
 }
 

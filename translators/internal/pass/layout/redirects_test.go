@@ -11,6 +11,7 @@ import (
 func httpsRedirect(path string) *ir.Route {
 	return &ir.Route{
 		Name:     "insecure-redirect",
+		Role:     ir.RoleRedirect,
 		Own:      true,
 		Match:    ir.Match{PathKind: ir.PathPrefix, Path: path},
 		Redirect: &ir.Redirect{HTTPS: true, Code: 301},

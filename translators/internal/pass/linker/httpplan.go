@@ -24,10 +24,10 @@ type httpPlan struct {
 }
 
 // misdirected rejects a request whose host does not belong to the connection's certificate (RFC 9110, 15.5.20).
-var misdirected = &ir.Route{Name: "misdirected", Own: true, Match: ir.Match{PathKind: ir.PathPrefix, Path: "/"}, Direct: &ir.DirectResponse{Status: 421, Reason: ir.ReasonMisdirected}}
+var misdirected = &ir.Route{Name: "misdirected", Own: true, Role: ir.RoleRejection, Match: ir.Match{PathKind: ir.PathPrefix, Path: "/"}, Direct: &ir.DirectResponse{Status: 421, Reason: ir.ReasonMisdirected}}
 
 // closed is the only route of a host that fails closed (503).
-var closed = (&ir.Route{Name: "closed", Match: ir.Match{PathKind: ir.PathPrefix, Path: "/"}}).Closed(503, true).Because(ir.ReasonInvalidHost)
+var closed = (&ir.Route{Name: "closed", Role: ir.RoleRejection, Match: ir.Match{PathKind: ir.PathPrefix, Path: "/"}}).Closed(503, true).Because(ir.ReasonInvalidHost)
 
 // tlsIdentity is equal for hosts with the same certificates and TLS settings. Such hosts may share connections.
 func tlsIdentity(t *ir.DownstreamTLS) string {

@@ -262,12 +262,12 @@ var (
 var (
 	rejects = map[prelude]*ir.Route{
 		preludeClosed:         closed,
-		preludeRejectInsecure: {Name: "insecure-reject", Own: true, Match: insecureRequests, Direct: &ir.DirectResponse{Status: 404, Reason: ir.ReasonClearText}},
-		preludeRejectAll:      {Name: "insecure-reject", Own: true, Match: allRequests, Direct: &ir.DirectResponse{Status: 404, Reason: ir.ReasonClearText}},
+		preludeRejectInsecure: {Name: "insecure-reject", Own: true, Role: ir.RoleRejection, Match: insecureRequests, Direct: &ir.DirectResponse{Status: 404, Reason: ir.ReasonClearText}},
+		preludeRejectAll:      {Name: "insecure-reject", Own: true, Role: ir.RoleRejection, Match: allRequests, Direct: &ir.DirectResponse{Status: 404, Reason: ir.ReasonClearText}},
 	}
 	redirectAll = map[bool]*ir.Route{
-		true:  {Name: "insecure-redirect", Own: true, Match: insecureRequests, Redirect: toHTTPS},
-		false: {Name: "insecure-redirect", Own: true, Match: allRequests, Redirect: toHTTPS},
+		true:  {Name: "insecure-redirect", Own: true, Role: ir.RoleRedirect, Match: insecureRequests, Redirect: toHTTPS},
+		false: {Name: "insecure-redirect", Own: true, Role: ir.RoleRedirect, Match: allRequests, Redirect: toHTTPS},
 	}
 	toHTTPS = &ir.Redirect{HTTPS: true, Code: 301}
 )

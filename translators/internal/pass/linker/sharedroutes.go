@@ -312,7 +312,7 @@ func (v *variants) withhold(g *group, response withholding) *group {
 }
 
 func withheldRoutes(r *ir.Route, response withholding) (routes []*ir.Route) {
-	redirect := &ir.Route{Name: "insecure-redirect", Own: true, Match: r.Match, Redirect: permanentToHTTPS, Origins: r.Origins}
+	redirect := &ir.Route{Name: "insecure-redirect", Own: true, Role: ir.RoleRedirect, Match: r.Match, Redirect: permanentToHTTPS, Origins: r.Origins}
 	switch response {
 	case unavailable:
 		routes = append(routes, r.Closed(http.StatusServiceUnavailable, false).Because(ir.ReasonInvalidHost))
