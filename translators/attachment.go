@@ -35,7 +35,7 @@ func (c *Compiler) guardWasmRoutes(x *compilation) {
 }
 
 func (c *Compiler) guardOverlaps(x *compilation) {
-	x.update(c.attachments.GuardOverlaps(x.Admitted, x.Program))
+	x.update(c.bypasses.GuardOverlaps(x.Admitted, x.Program))
 }
 
 func (c *Compiler) separateSessions(x *compilation) {
@@ -43,25 +43,25 @@ func (c *Compiler) separateSessions(x *compilation) {
 }
 
 func (c *Compiler) reserveIdentities(x *compilation) {
-	x.Program = c.attachments.ReserveIdentityHeaders(x.Program)
+	x.Program = c.bypasses.ReserveIdentityHeaders(x.Program)
 }
 
 func (c *Compiler) redirectFirst(x *compilation) {
-	x.update(c.attachments.RedirectFirst(x.Program))
-	x.update(c.attachments.RequireHTTPS(x.Admitted, x.Program))
+	x.update(c.redirects.RedirectFirst(x.Program))
+	x.update(c.redirects.RequireHTTPS(x.Admitted, x.Program))
 }
 
 func (c *Compiler) encodeQueries(x *compilation) {
-	x.update(c.attachments.MatchEncodedQueries(x.Admitted, x.Program))
+	x.update(c.bypasses.MatchEncodedQueries(x.Admitted, x.Program))
 }
 
 func (c *Compiler) mergeQueries(x *compilation) {
-	x.Program = c.attachments.DropWrittenQueries(x.Program)
+	x.Program = c.bypasses.DropWrittenQueries(x.Program)
 }
 
 func (c *Compiler) rejectAmbiguous(x *compilation) {
-	x.report(c.attachments.CheckSharedHosts(x.Admitted, x.Program))
-	x.update(c.attachments.RejectAmbiguous(x.Program))
+	x.report(c.bypasses.CheckSharedHosts(x.Admitted, x.Program))
+	x.update(c.bypasses.RejectAmbiguous(x.Program))
 }
 
 func (c *Compiler) answerPreflights(x *compilation) {

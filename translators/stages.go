@@ -36,16 +36,24 @@ type policyAttacher interface {
 	Apply(*snapshot.Snapshot, *ir.Program, []*ir.EndpointRequest) attach.Result
 	ApplyToUnserved(*snapshot.Snapshot, *ir.Program) *ir.Program
 	GuardModuleRoutes(*snapshot.Snapshot, *ir.Program) *ir.Program
+	AnswerPreflights(*snapshot.Snapshot, *ir.Program) *ir.Program
+	ServicesOf(source snapshot.Ref) []snapshot.Ref
+}
+
+// bypassCloser is a *bypass.Stage.
+type bypassCloser interface {
 	GuardOverlaps(*snapshot.Snapshot, *ir.Program) (*ir.Program, []snapshot.Diagnostic)
 	ReserveIdentityHeaders(*ir.Program) *ir.Program
-	RedirectFirst(*ir.Program) (*ir.Program, []snapshot.Diagnostic)
-	RequireHTTPS(*snapshot.Snapshot, *ir.Program) (*ir.Program, []snapshot.Diagnostic)
 	MatchEncodedQueries(*snapshot.Snapshot, *ir.Program) (*ir.Program, []snapshot.Diagnostic)
 	DropWrittenQueries(*ir.Program) *ir.Program
 	CheckSharedHosts(*snapshot.Snapshot, *ir.Program) []snapshot.Diagnostic
 	RejectAmbiguous(*ir.Program) (*ir.Program, []snapshot.Diagnostic)
-	AnswerPreflights(*snapshot.Snapshot, *ir.Program) *ir.Program
-	ServicesOf(source snapshot.Ref) []snapshot.Ref
+}
+
+// httpsRedirector is an *https.Stage.
+type httpsRedirector interface {
+	RedirectFirst(*ir.Program) (*ir.Program, []snapshot.Diagnostic)
+	RequireHTTPS(*snapshot.Snapshot, *ir.Program) (*ir.Program, []snapshot.Diagnostic)
 }
 
 // routeCloser is an *ir.Rewriter.
@@ -54,7 +62,7 @@ type routeCloser interface {
 	CloseAddressGuards(p *ir.Program, chains func(*ir.Listener, *ir.FilterChain) bool, routes func(*ir.VirtualHost, *ir.Route) bool) *ir.Program
 }
 
-// sessionSeparator is an *attach.Sessions.
+// sessionSeparator is a *cookies.Sessions.
 type sessionSeparator interface {
 	Separate(*ir.Program) *ir.Program
 }

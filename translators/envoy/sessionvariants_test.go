@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/filters"
-	"github.com/chancery-gateway/chancery/translators/internal/pass/attach"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -32,7 +31,7 @@ func TestSessionsAddFewVariantsAndCookies(t *testing.T) {
 			}
 			p := &ir.Program{RouteConfigs: []*ir.RouteConfig{{Name: "http", VirtualHosts: []*ir.VirtualHost{{Name: "shop", Routes: routes}}}}}
 			var variants, cookies int
-			for _, r := range new(attach.Sessions).Separate(p).RouteConfigs[0].VirtualHosts[0].Routes {
+			for _, r := range new(cookies.Sessions).Separate(p).RouteConfigs[0].VirtualHosts[0].Routes {
 				all := filters.VariantsOf(r)
 				variants += max(1, len(all))
 				for _, v := range all {

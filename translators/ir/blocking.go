@@ -52,3 +52,6 @@ func (r *Route) HasFixedCORS() bool {
 	}
 	return r.Direct.FromPolicy || r.Direct.Replaces != nil
 }
+
+// HasNoBackend reports whether the route responds with an error only because none of its backends is usable. It keeps its guards.
+func (r *Route) HasNoBackend() bool { return r.Direct != nil && r.Direct.Reason == ReasonNoBackend }

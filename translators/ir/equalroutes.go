@@ -36,3 +36,8 @@ func (c *RouteComparer) equalFeatures(a, b *Feature) bool {
 	}
 	return c.features[pair]
 }
+
+// ContainsEqual reports whether the list has an element with the content of x.
+func ContainsEqual[T any](list []T, x T) bool {
+	return slices.ContainsFunc(list, func(other T) bool { return reflect.DeepEqual(other, x) })
+}

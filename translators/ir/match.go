@@ -109,3 +109,13 @@ func lowerASCII(s string) string {
 func containsAll(list, wanted []ValueMatch) bool {
 	return !slices.ContainsFunc(wanted, func(v ValueMatch) bool { return !slices.Contains(list, v) })
 }
+
+// Method returns the only method that m matches, or "".
+func (m *Match) Method() string {
+	for _, h := range m.Headers {
+		if h.Name == ":method" && h.Kind == ValueExact && !h.Invert {
+			return h.Value
+		}
+	}
+	return ""
+}

@@ -145,6 +145,9 @@ func (c *FilterChain) RouteOrigins(l *Listener) []Origin {
 	return c.Origins[min(1, len(l.Origins), len(c.Origins)):]
 }
 
+// ServesHTTPS reports whether the clients of an HTTP chain use TLS, also if a load balancer ends it.
+func (c *FilterChain) ServesHTTPS() bool { return c.TLS != nil || c.HTTP.TLSTerminated }
+
 // ChainMatch selects connections. The zero value matches every connection.
 type ChainMatch struct {
 	// ServerNames are SNI names, exact or "*.suffix"; sorted.

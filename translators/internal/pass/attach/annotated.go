@@ -44,7 +44,7 @@ func isAsStrong(f *ir.Feature, wanted ir.GuardStrength) bool {
 	case ir.AllowList:
 		return f.RejectsStrangers()
 	}
-	return f.RejectsStrangers() && needsIdentity(f)
+	return f.RejectsStrangers() && NeedsIdentity(f)
 }
 
 // reportAnnotations returns an error for each annotation among the layers.

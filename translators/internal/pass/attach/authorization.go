@@ -57,7 +57,7 @@ func (p *pass) bindRules(a *attachedRoute) {
 		return
 	}
 	// RedirectFirst removes the rules from such a route, whose listener may have no login. Otherwise the back end closes it.
-	if toHTTPS, isLink := redirectTarget(r); toHTTPS && !isLink {
+	if toHTTPS, isLink := r.RedirectTarget(); toHTTPS && !isLink {
 		return
 	}
 	for _, f := range r.Features {
@@ -209,4 +209,13 @@ func (a *attachedRoute) admitsWithout(missing []*ir.Feature) bool {
 		}
 	}
 	return true
+}
+
+// NeedsIdentity reports whether the feature authenticates clients, or has rules about their claims or headers.
+func NeedsIdentity(f *ir.Feature) bool {
+	if !isAuthorization(f) {
+		return f.Traits().Guard == ir.GuardAuthentication
+	}
+	readsIdentity := func(rule ir.AuthorizationRule) bool { return len(rule.Claims)+len(rule.Headers) > 0 }
+	return slices.ContainsFunc(slices.Concat(f.Authorization.Allow, f.Authorization.Deny), readsIdentity)
 }

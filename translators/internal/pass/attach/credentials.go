@@ -24,7 +24,7 @@ func (p *pass) checkCredentials(a *attachedRoute) {
 					fmt.Sprintf("%s and %s both need the Authorization header, so routes with both respond with 401", wider, narrower), codeIncompatible.Cure)...)
 			}
 		}
-		name := credentialHeader(narrower)
+		name := CredentialHeader(narrower)
 		if name == "" || name == "authorization" || name == "cookie" {
 			continue
 		}
@@ -45,16 +45,16 @@ func authorizationScheme(f *ir.Feature) string {
 		return ""
 	case f.BasicAuth != nil:
 		return "basic"
-	case f.OIDC != nil && f.OIDC.ForwardAccessToken, f.JWT != nil && credentialHeader(f) == "authorization":
+	case f.OIDC != nil && f.OIDC.ForwardAccessToken, f.JWT != nil && CredentialHeader(f) == "authorization":
 		return "bearer"
-	case f.APIKey != nil && credentialHeader(f) == "authorization":
+	case f.APIKey != nil && CredentialHeader(f) == "authorization":
 		return "key"
 	}
 	return ""
 }
 
-// credentialHeader returns the header that is the only location of a guard's token or key, or "".
-func credentialHeader(f *ir.Feature) string {
+// CredentialHeader returns the header that is the only location of a guard's token or key, or "".
+func CredentialHeader(f *ir.Feature) string {
 	var names []string
 	add := func(from []ir.CredentialSource, standard string) {
 		if len(from) == 0 {

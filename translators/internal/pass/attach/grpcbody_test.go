@@ -6,6 +6,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/passtest"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -38,7 +39,7 @@ func TestAuthThatWaitsForTheBodyOfAGRPCCallIsReported(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := passWith(&snapshot.Object{Ref: grpcRef}, &snapshot.Object{Ref: refTo(v3alpha1.KindAuthService, "auth")})
 			chain := &ir.FilterChain{HTTP: &ir.HTTPChain{RouteConfig: "routes", Filters: []*ir.Filter{{Config: &ir.ExtAuthz{Body: &ir.ExtAuthzBody{}}}}}}
-			p.linked = servedBy(c.route, &ir.FilterChain{TCP: &ir.TCPChain{}}, chain)
+			p.linked = passtest.ServedBy(c.route, &ir.FilterChain{TCP: &ir.TCPChain{}}, chain)
 			p.linked.Clusters = []*ir.Cluster{{Name: "h1"}, {Name: "h2", HTTP2: true}}
 			p.linked.RouteConfigs[0].VirtualHosts = append(p.linked.RouteConfigs[0].VirtualHosts, &ir.VirtualHost{Name: "empty"})
 			var ofPolicy, ofService string

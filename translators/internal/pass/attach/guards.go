@@ -82,7 +82,7 @@ func withOwnFeatures(inherited, own []*ir.Feature) []*ir.Feature {
 func withDescriptors(descriptors []ir.RateLimitDescriptor, own ir.RouteFilters) ir.RouteFilters {
 	if limit, ok := own[ir.FilterRateLimit].(*ir.RateLimitRoute); ok {
 		for _, d := range limit.Descriptors {
-			if !containsEqual(descriptors, d) {
+			if !ir.ContainsEqual(descriptors, d) {
 				descriptors = append(descriptors, d)
 			}
 		}

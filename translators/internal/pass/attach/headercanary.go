@@ -75,7 +75,7 @@ type backendID struct {
 func (r ruleOutline) isHeaderCanaryOf(original ruleOutline) bool {
 	picksOneBackend := len(original.backends) > 1 && len(r.backends) == 1 && slices.Contains(original.backends, r.backends[0])
 	// Argo Rollouts copies the filters too, so an equal filter is not the rule's own guard.
-	hasOwnGuard := slices.ContainsFunc(r.auth, func(f *gw.HTTPExternalAuthFilter) bool { return !containsEqual(original.auth, f) })
+	hasOwnGuard := slices.ContainsFunc(r.auth, func(f *gw.HTTPExternalAuthFilter) bool { return !ir.ContainsEqual(original.auth, f) })
 	isUnrelated := func(m matchOutline) bool { return !slices.ContainsFunc(original.matches, m.onlyAddsHeadersTo) }
 	return picksOneBackend && !hasOwnGuard && !slices.ContainsFunc(r.matches, isUnrelated)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/passtest"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -52,7 +53,7 @@ func TestRuleThatOnlyAddsHeadersGetsTheGuardsOfItsOriginal(t *testing.T) {
 				{Section: "testers", Policy: layerWith(levelRule, "testers", c.own...).RoutePolicy},
 				{Section: "other", Policy: layerWith(levelRule, "other", denyGuard).RoutePolicy},
 			}
-			r := queryRule("testers", 2)
+			r := passtest.QueryRule("testers", 2)
 			var got []string
 			for _, f := range p.withGuards(r, p.layers(r, nil)).route.Features {
 				got = append(got, strings.TrimPrefix(f.At, "spec."))

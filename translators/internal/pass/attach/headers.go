@@ -91,7 +91,7 @@ func (a *attachedRoute) withoutIdentityHeaders(l layer, changes ir.HeaderChanges
 			names := func(name string) bool { return traffic.ContainsHeader([]string{identity}, name) }
 			writes := func(h ir.HeaderValue) bool { return names(h.Name) }
 			isWritten := slices.ContainsFunc(add, writes)
-			isRemoved := slices.ContainsFunc(remove, names) && !keepsClientValue(identity)
+			isRemoved := slices.ContainsFunc(remove, names) && !KeepsClientValue(identity)
 			if !isWritten && !isRemoved {
 				continue
 			}
@@ -117,8 +117,8 @@ func (a *attachedRoute) withoutIdentityHeaders(l layer, changes ir.HeaderChanges
 	return ir.HeaderChanges{Add: add, Remove: remove}, true
 }
 
-// keepsClientValue reports whether a guard leaves the client's value of an identity header in the request.
-func keepsClientValue(name string) bool {
+// KeepsClientValue reports whether a guard leaves the client's value of an identity header in the request.
+func KeepsClientValue(name string) bool {
 	return traffic.ContainsHeader([]string{"authorization", "cookie"}, name)
 }
 

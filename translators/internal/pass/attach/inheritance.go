@@ -5,6 +5,7 @@ import (
 	"maps"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/internal/routecache"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -27,7 +28,7 @@ func (s *Stage) inheritance(objects *snapshot.Snapshot, linked *ir.Program) iter
 				if len(host.Routes) == 0 {
 					continue
 				}
-				list := listKey{&host.Routes[0], len(host.Routes), keyOf(p.inheritedLayers(host))}
+				list := listKey{routecache.ListOf(host.Routes), keyOf(p.inheritedLayers(host))}
 				if visited[list] {
 					continue
 				}

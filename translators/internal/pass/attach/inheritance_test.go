@@ -12,7 +12,6 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
-	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -114,26 +113,5 @@ func TestNeighboringHostsInheritFromTheirOwnParents(t *testing.T) {
 		if strings.Join(got, " ") != c.want {
 			t.Errorf("%s: got the policies %q, want %q", c.name, got, c.want)
 		}
-	}
-}
-
-func TestOnlyTheModuleResourceHasProbes(t *testing.T) {
-	t.Parallel()
-	module := []ir.Origin{refTo(v3alpha1.KindModule, "ambassador")}
-	for name, c := range map[string]struct {
-		origins      []ir.Origin
-		bypassesAuth bool
-		want         bool
-	}{
-		"a probe":                {module, true, true},
-		"a route with auth":      {module, false, false},
-		"a route without origin": {nil, true, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			r := &ir.Route{Origins: c.origins, Filters: ir.RouteFilters{ir.FilterExtAuthz: &ir.ExtAuthzRoute{Disabled: c.bypassesAuth}}}
-			if got := isProbe(r); got != c.want {
-				t.Errorf("got %t, want %t", got, c.want)
-			}
-		})
 	}
 }

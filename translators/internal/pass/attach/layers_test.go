@@ -5,58 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	gw "sigs.k8s.io/gateway-api/apis/v1"
-
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/api"
-	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
-
-func refTo(kind snapshot.GroupKind, name string) snapshot.Ref {
-	return snapshot.Ref{Group: kind.Group, Kind: kind.Kind, Namespace: "app", Name: name}
-}
-
-var (
-	hostRef, gatewayRef = refTo(v3alpha1.KindHost, "h"), refTo(api.KindGateway, "g")
-	setRef, httpRef     = refTo(api.KindListenerSet, "s"), refTo(api.KindHTTPRoute, "r")
-	mappingRef          = refTo(v3alpha1.KindMapping, "m")
-	canaryRef           = refTo(v3alpha1.KindMapping, "canary")
-)
-
-func testObjects() *snapshot.Snapshot {
-	rules := []gw.HTTPRouteRule{{Name: new(gw.SectionName("first"))}, {Name: new(gw.SectionName("second"))}, {}}
-	return snapshot.Empty().Derive([]*snapshot.Object{
-		{Ref: hostRef, Spec: &v3alpha1.HostSpec{}},
-		{Ref: gatewayRef, Spec: &gw.GatewaySpec{}},
-		{Ref: setRef, Spec: &gw.ListenerSetSpec{ParentRef: gw.ParentGatewayReference{Name: "g"}}},
-		{Ref: httpRef, Spec: &gw.HTTPRouteSpec{Rules: rules}},
-		{Ref: mappingRef, Spec: &v3alpha1.MappingSpec{}},
-	}, nil, nil)
-}
-
-// policy returns a policy with a guard for each name. A name that ends in "?" is optional.
-func policy(name string, guards ...string) *ir.RoutePolicy {
-	p := &ir.RoutePolicy{Origin: &snapshot.Object{Ref: refTo(v1alpha1.KindRoutePolicy, name)}}
-	for _, g := range guards {
-		g, optional := strings.CutSuffix(g, "?")
-		f := &ir.Feature{BasicAuth: &ir.BasicAuth{Realm: name + "." + g, UserHeader: "x-" + g}, Origins: []ir.Origin{p.Origin.Ref}, At: "spec." + g}
-		p.Guards = append(p.Guards, ir.PolicyGuard{Name: g, Optional: optional, Feature: f})
-	}
-	return p
-}
-
-func forwarding(kind ir.PathKind, path string, origins ...ir.Origin) *ir.Route {
-	return &ir.Route{Name: path, Match: ir.Match{PathKind: kind, Path: path}, Forward: &ir.Forward{}, Origins: origins}
-}
-
-// with returns a changed copy of a route.
-func with(r *ir.Route, change func(*ir.Route)) *ir.Route {
-	r = new(*r)
-	change(r)
-	return r
-}
 
 func newPass(attachments ...ir.Attachment) *pass {
 	p := &pass{Stage: &Stage{byTarget: map[snapshot.Ref][]ir.Attachment{}}, snapshot: testObjects(), linked: &ir.Program{}}
@@ -111,7 +63,7 @@ func TestPoliciesThatCoverARoute(t *testing.T) {
 		"a challenge with a regex rewrite": {host, challenge(ir.Forward{RegexRewrite: &ir.RegexRewrite{Pattern: ".*", Substitution: "/admin"}}), "host mapping"},
 		"a regex that starts as challenge": {host, forwarding(ir.PathRegex, acme+"|/admin", mappingRef), "host mapping"},
 		"a sibling of the challenge path":  {host, forwarding(ir.PathPrefix, "/.well-known/acme-challenges", mappingRef), "host mapping"},
-		"a probe":                          {host, with(module, bypassAuth), ""},
+		"a probe":                          {host, with(module, func(r *ir.Route) { r.Role = ir.RoleProbe }), ""},
 		"the diagnostics route":            {host, module, "host"},
 		"bypass_auth on a Mapping":         {host, with(mapping, bypassAuth), "host mapping"},
 	} {

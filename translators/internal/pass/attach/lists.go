@@ -4,13 +4,13 @@ import (
 	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/internal/routecache"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // listKey identifies a slice of routes, which virtual hosts share, with their inherited layers.
 type listKey struct {
-	first     **ir.Route
-	length    int
+	routes    routecache.List
 	inherited layersKey
 }
 
@@ -42,7 +42,7 @@ func (p *pass) attachTable(t *ir.RouteTable[*attachedList]) {
 }
 
 func (p *pass) attachList(routes []*ir.Route, inherited []layer, previous *attachedList) *attachedList {
-	key := listKey{&routes[0], len(routes), keyOf(inherited)}
+	key := listKey{routecache.ListOf(routes), keyOf(inherited)}
 	l := previous
 	if l == nil || l.key != key {
 		l = p.lists[key]

@@ -38,7 +38,7 @@ func TestPreflightRoutesTakeNoRequestsFromOtherRules(t *testing.T) {
 		"a later rule for OPTIONS":      {[]*ir.Route{cart, corsRule("options", "/", options), root}, "cart options ?cart root"},
 		"an earlier rule for OPTIONS":   {[]*ir.Route{corsRule("options", "/", options), cart}, "options cart ?cart"},
 		"OPTIONS on another path":       {[]*ir.Route{cart, corsRule("options", "/api", options)}, "cart ?cart options"},
-		"a rejection of OPTIONS":        {[]*ir.Route{cart, corsRule(ir.AmbiguousRouteName, "/", options)}, "cart ?cart " + ir.AmbiguousRouteName},
+		"a rejection of OPTIONS":        {[]*ir.Route{cart, rejection(corsRule(ir.AmbiguousRouteName, "/", options))}, "cart ?cart " + ir.AmbiguousRouteName},
 		"a cookie yields to wider CORS": {[]*ir.Route{beta, root}, "beta root ?beta"},
 		"a cookie and no wider CORS":    {[]*ir.Route{beta, withoutCORS(root)}, "beta ?beta root"},
 		"a cookie and another method":   {[]*ir.Route{beta, corsRule("get", "/", exactly(":method", "GET"))}, "beta ?beta get ?get"},
@@ -56,7 +56,7 @@ func TestPreflightRoutesTakeNoRequestsFromOtherRules(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var got []string
 			for _, r := range firstHost(new(Stage).AnswerPreflights(testObjects(), programOf(c.routes...))).Routes {
-				if r.Direct != nil {
+				if r.Role == ir.RolePreflight {
 					got = append(got, "?"+r.Direct.Replaces.Name)
 				} else {
 					got = append(got, r.Name)
@@ -123,4 +123,9 @@ func TestGRPCRuleThatMissesItsPreflightsIsReported(t *testing.T) {
 			wantMessages(t, l.diagnostics, c.want)
 		})
 	}
+}
+
+func rejection(r *ir.Route) *ir.Route {
+	r.Role = ir.RoleRejection
+	return r.Closed(403, true).Because(ir.ReasonAmbiguous)
 }

@@ -26,12 +26,12 @@ func (s *Stage) AnswerPreflights(objects *snapshot.Snapshot, p *ir.Program) *ir.
 	if s.preflightRoutes.Entries == nil {
 		s.preflightRoutes = routecache.New[*ir.Route]()
 	}
-	shared := map[listKey][]*ir.Route{}
+	shared := map[routecache.List][]*ir.Route{}
 	out := s.preflights.Routes(p, func(t *ir.RouteTable[struct{}]) {
 		if !t.Changed || !slices.ContainsFunc(t.Routes, missesPreflight) {
 			return
 		}
-		key := listKey{first: &t.Routes[0], length: len(t.Routes)}
+		key := routecache.ListOf(t.Routes)
 		if shared[key] == nil {
 			shared[key] = s.withPreflights(t.Routes)
 		}
@@ -46,7 +46,7 @@ func (s *Stage) AnswerPreflights(objects *snapshot.Snapshot, p *ir.Program) *ir.
 func (s *Stage) withPreflights(routes []*ir.Route) (out []*ir.Route) {
 	var forOptions []int
 	for i, r := range routes {
-		if matchedMethod(&r.Match) == http.MethodOptions && !r.RejectsSpellings() {
+		if r.Match.Method() == http.MethodOptions && !r.RejectsSpellings() {
 			forOptions = append(forOptions, i)
 		}
 	}
@@ -57,7 +57,7 @@ func (s *Stage) withPreflights(routes []*ir.Route) (out []*ir.Route) {
 				s.preflightRoutes.Entries[r] = preflightRoute(r)
 			}
 			position := i
-			if matchedMethod(&r.Match) == "" {
+			if r.Match.Method() == "" {
 				position = len(routes)
 			}
 			for _, other := range forOptions {
@@ -81,9 +81,9 @@ func (s *Stage) withPreflights(routes []*ir.Route) (out []*ir.Route) {
 
 // lastCORSRival returns the index of the last route with a CORS policy for the method and paths of routes[i], which may be i.
 func lastCORSRival(routes []*ir.Route, i int) int {
-	methods := []string{"", matchedMethod(&routes[i].Match)}
+	methods := []string{"", routes[i].Match.Method()}
 	for n := len(routes) - 1; n > i; n-- {
-		if r := routes[n]; r.CORS != nil && slices.Contains(methods, matchedMethod(&r.Match)) && r.Match.MayOverlap(&routes[i].Match) {
+		if r := routes[n]; r.CORS != nil && slices.Contains(methods, r.Match.Method()) && r.Match.MayOverlap(&routes[i].Match) {
 			return n
 		}
 	}
@@ -96,7 +96,7 @@ func missesPreflight(r *ir.Route) bool {
 		return false
 	}
 	appliesCORS := r.Forward != nil || r.HasFixedCORS()
-	if method := matchedMethod(&r.Match); method != "" {
+	if method := r.Match.Method(); method != "" {
 		return appliesCORS && method != http.MethodOptions
 	}
 	return appliesCORS && slices.ContainsFunc(r.Match.Headers, isMissingInPreflight)
@@ -138,20 +138,11 @@ func isMissingInPreflight(h ir.ValueMatch) bool {
 	return h.Name != ":method" && !h.Invert && differsInPreflight(h)
 }
 
-func matchedMethod(m *ir.Match) string {
-	for _, h := range m.Headers {
-		if h.Name == ":method" && h.Kind == ir.ValueExact && !h.Invert {
-			return h.Value
-		}
-	}
-	return ""
-}
-
 func preflightRoute(r *ir.Route) *ir.Route {
 	match := r.Match
 	match.Fraction = nil
 	announced := ir.ValueMatch{Name: "access-control-request-method", Kind: ir.ValuePresent}
-	if method := matchedMethod(&r.Match); method != "" {
+	if method := r.Match.Method(); method != "" {
 		announced.Kind, announced.Value = ir.ValueExact, method
 	}
 	match.Headers = append(slices.DeleteFunc(slices.Clone(match.Headers), differsInPreflight),

@@ -98,7 +98,7 @@ func (p *pass) reportReplacements(a *attachedRoute) {
 func (p *pass) reportReplacement(foreign *ir.RoutePolicy, found []replacement, route snapshot.Ref) []snapshot.Diagnostic {
 	dropsLogin := func(r replacement) bool {
 		f := r.guard.Feature
-		onlyReadsAddress := isAuthorization(f) && !needsIdentity(f)
+		onlyReadsAddress := isAuthorization(f) && !NeedsIdentity(f)
 		isList := f.Traits().Guard == ir.GuardAddress || f.OnlyDenies() || onlyReadsAddress
 		return isList && hasForeignLogin(foreign)
 	}

@@ -81,7 +81,7 @@ func acceptsResponse(r *ir.Route) bool {
 	if keepsDestination(r) {
 		return false
 	}
-	lacksBackend := hasNoBackend(r)
+	lacksBackend := r.HasNoBackend()
 	return r.Forward != nil || lacksBackend
 }
 

@@ -87,7 +87,7 @@ func TestRoutesThatGetTheResponseOfAPolicy(t *testing.T) {
 		"a rule without a backend":    {responding(backend, ir.DirectResponse{Status: 500, Reason: ir.ReasonNoBackend}), levelRoute, 503, true},
 		"a closed route":              {backend.Closed(503, false), levelRoute, 200, false},
 		"a challenge":                 {forwarding(ir.PathExact, challengePath, httpRef), levelRoute, 503, false},
-		"the diagnostics route":       {forwarding(ir.PathPrefix, "/", refTo(v3alpha1.KindModule, "ambassador")), levelHost, 503, false},
+		"the diagnostics route":       {with(forwarding(ir.PathPrefix, "/", refTo(v3alpha1.KindModule, "ambassador")), func(r *ir.Route) { r.Role = ir.RoleDiagnostics }), levelHost, 503, false},
 		"a canary's 403":              {backend, levelSplit, 403, true},
 		"a canary's maintenance page": {backend, levelSplit, 503, false},
 		"a 403 of the port's owner":   {backend, levelPortHost, 403, false},

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/internal/literalpath"
+	"github.com/chancery-gateway/chancery/translators/internal/re2size"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -17,12 +19,12 @@ var CodeRestrictedRewrite = snapshot.Notice.Code("CH-ATTACH-120", "A rewrite rea
 
 // restrictRewrittenPaths adds /shop/metrics to a restriction of /metrics, if the route strips /shop. The caller must own r.
 func (p *pass) restrictRewrittenPaths(r *ir.Route) {
-	if !slices.ContainsFunc(r.Features, isRestriction) {
+	if !slices.ContainsFunc(r.Features, IsRestriction) {
 		return
 	}
-	moves := rewriteOf(r).moves()
+	moves := literalpath.RewriteOf(r).Moves()
 	r.Features = ir.Replace(r.Features, func(f *ir.Feature) *ir.Feature {
-		if !isRestriction(f) {
+		if !IsRestriction(f) {
 			return f
 		}
 		added := strippedTo(f.RestrictedPaths, moves, p.linked.Bootstrap.RegexLimit())
@@ -35,16 +37,17 @@ func (p *pass) restrictRewrittenPaths(r *ir.Route) {
 	})
 }
 
-func isRestriction(f *ir.Feature) bool { return f != nil && f.RestrictedPaths != nil }
+// IsRestriction reports whether a feature, which may be nil, is a restrictedPaths.
+func IsRestriction(f *ir.Feature) bool { return f != nil && f.RestrictedPaths != nil }
 
 // strippedTo returns the unrestricted prefixes that become restricted ones when a move strips their start.
-func strippedTo(restricted *ir.RestrictedPaths, moves []prefixMove, limit uint32) (prefixes []string) {
+func strippedTo(restricted *ir.RestrictedPaths, moves []literalpath.Move, limit uint32) (prefixes []string) {
 	for _, move := range moves {
 		for _, prefix := range restricted.Prefixes {
-			path, isBelow := move.clientPath(prefix)
+			path, isBelow := move.ClientPath(prefix)
 			m, isValid := ir.RestrictedMatch(path)
-			isNew := isBelow && move.stripsPrefix() && !restricted.Covers(path)
-			if isNew && isValid && fitsWithQuery(m.PathSpellings(), limit) { // Otherwise checkRestrictedRewrite warns.
+			isNew := isBelow && move.StripsPrefix() && !restricted.Covers(path)
+			if isNew && isValid && re2size.FitsWithQuery(m.PathSpellings(), limit) { // Otherwise checkRestrictedRewrite warns.
 				prefixes = append(prefixes, path)
 			}
 		}

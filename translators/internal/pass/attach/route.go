@@ -24,7 +24,7 @@ type attachedRoute struct {
 	backends    []*backend
 	diagnostics []snapshot.Diagnostic
 	// replaced is set if a policy has closed the route, or given it a fixed response, or if its backends are unusable.
-	replaced *destination
+	replaced *Destination
 	// used is set while the current pass refers to the result.
 	used bool
 }
@@ -50,8 +50,8 @@ func (p *pass) attach(r *ir.Route, allLayers, settings []layer) *attachedRoute {
 		p.checkRestrictedRewrite(a)
 	}
 	if a.route.Forward == nil && r.Forward != nil {
-		a.replaced = &destination{r, servicesIn(p.linked, r.Forward)}
-	} else if hasNoBackend(r) {
+		a.replaced = &Destination{r, servicesIn(p.linked, r.Forward)}
+	} else if r.HasNoBackend() {
 		a.replaced = p.namedDestination(r)
 	}
 	return a

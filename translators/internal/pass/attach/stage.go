@@ -1,6 +1,6 @@
 // Package attach applies RoutePolicies to the linked routes of every API. It runs after the linker, because only then is it known
-// which Hosts and Gateway listeners serve a route. Two later steps keep Wasm modules and other spellings of a request from
-// bypassing the guards.
+// which Hosts and Gateway listeners serve a route. GuardModuleRoutes applies the guards again after Wasm modules have changed the
+// routes, and AnswerPreflights completes the CORS policies.
 package attach
 
 import (
@@ -43,22 +43,6 @@ type Stage struct {
 	// modules caches GuardModuleRoutes. Its state is the value of updates, which counts the changes of byTarget.
 	modules ir.Rewriter[int]
 	updates int
-	// ambiguous and spellings cache RejectAmbiguous.
-	ambiguous ir.Rewriter[ambiguousTable]
-	spellings spellingCache
-	// overlaps caches GuardOverlaps.
-	overlaps overlapCache
-	// redirects and chains cache RedirectFirst.
-	redirects ir.Rewriter[redirects]
-	chains    chainFacts
-	// clearHosts caches RequireHTTPS.
-	clearHosts ir.Rewriter[clearHost]
-	// sharedHosts caches CheckSharedHosts.
-	sharedHosts ir.Rewriter[sharedHost]
-	// identities caches ReserveIdentityHeaders.
-	identities identityCache
-	// queries caches MatchEncodedQueries.
-	queries queryCache
 	// preflights and preflightRoutes cache AnswerPreflights.
 	preflights      ir.Rewriter[struct{}]
 	preflightRoutes routecache.Cache[*ir.Route]

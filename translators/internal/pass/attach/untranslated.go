@@ -62,7 +62,7 @@ func replacesGuard(standIn layer, g ir.PolicyGuard, candidates []replacement) bo
 	case g.Name == "", g.Name == "csrf":
 		return true // No guard of a RoutePolicy has this type.
 	case !standIn.isFromSecurityPolicy():
-		return slices.ContainsFunc(candidates, func(r replacement) bool { return needsIdentity(r.guard.Feature) == g.ForeignLogin })
+		return slices.ContainsFunc(candidates, func(r replacement) bool { return NeedsIdentity(r.guard.Feature) == g.ForeignLogin })
 	case g.Name == "authorization":
 		return replacesRules(standIn, candidates)
 	}
@@ -83,10 +83,10 @@ func replacesRules(standIn layer, candidates []replacement) bool {
 		// A route's list usually adds to its Gateway's. Only skipGuards shows that it is meant as a replacement.
 		isAdditional := standIn.isInherited() && !slices.Contains(r.from.Skip, r.guard.Name)
 		hasSameDefault := f.OnlyDenies() == (rules.DefaultAction == "Allow")
-		if isAdditional || !hasSameDefault || isAuthentication(f) {
+		if isAdditional || !hasSameDefault || f.Traits().Guard == ir.GuardAuthentication {
 			continue
 		}
-		hasIdentity = hasIdentity || needsIdentity(f)
+		hasIdentity = hasIdentity || NeedsIdentity(f)
 		hasAddress = hasAddress || readsAddress(f)
 	}
 	switch {

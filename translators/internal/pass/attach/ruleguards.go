@@ -1,0 +1,145 @@
+package attach
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// This file lets the package bypass move guards from one rule to another, without a knowledge of layers.
+
+// Rule is a route with its own guards, which are those that it does not have from its virtual host.
+type Rule struct {
+	*ir.Route
+	Guards []RuleGuard
+	layers []layer
+}
+
+// RuleGuard is a policy that protects a rule, or a feature of the rule itself, such as an ExternalAuth filter.
+type RuleGuard struct {
+	ID GuardID
+	// OfWholeRule is false for a policy that only restricts paths.
+	OfWholeRule bool
+
+	layer   *layer
+	feature *ir.Feature
+}
+
+// GuardID names a policy, or with At the field of another object.
+type GuardID struct {
+	Origin ir.Origin
+	At     string
+}
+
+// Has reports whether a guard is among the rule's own.
+func (r *Rule) Has(id GuardID) bool {
+	return slices.ContainsFunc(r.Guards, func(g RuleGuard) bool { return g.ID == id })
+}
+
+// RestrictedPaths returns the prefixes of the guard's restrictedPaths.
+func (g RuleGuard) RestrictedPaths() []string {
+	if g.layer == nil {
+		return nil
+	}
+	return restrictedBy(g.layer.RoutePolicy)
+}
+
+// Rules finds and moves the guards in one program.
+type Rules struct{ pass *pass }
+
+// Rules returns the Rules of a program that has passed Apply.
+func (s *Stage) Rules(objects *snapshot.Snapshot, program *ir.Program) Rules {
+	return Rules{s.newPass(objects, program, nil)}
+}
+
+// Of returns a route of the virtual host with its guards.
+func (x Rules) Of(host *ir.VirtualHost, route *ir.Route) Rule {
+	layers := x.pass.layers(route, x.pass.inheritedLayers(host))
+	r := Rule{Route: route, layers: layers}
+	for i, l := range layers {
+		isOfHost := l.level <= levelListener && l.level != levelNamespace
+		g := RuleGuard{ID: GuardID{Origin: l.Origin.Ref}, layer: &layers[i], OfWholeRule: guardsWholeRule(l.RoutePolicy)}
+		if !isOfHost && !r.Has(g.ID) && (g.OfWholeRule || len(g.RestrictedPaths()) > 0) {
+			r.Guards = append(r.Guards, g)
+		}
+	}
+	for _, f := range route.Features {
+		isOfLayer := func(l layer) bool { return slices.Contains(f.Origins, l.Origin.Ref) }
+		if f.ControlsAccess() && !slices.ContainsFunc(layers, isOfLayer) {
+			r.Guards = append(r.Guards, RuleGuard{ID: GuardID{cmp.Or(f.Origins...), f.At}, feature: f, OfWholeRule: true})
+		}
+	}
+	if x.pass.lostAuthFilter(route) {
+		r.Guards = append(r.Guards, RuleGuard{ID: GuardID{route.Origins[0], "filters"}, OfWholeRule: true})
+	}
+	return r
+}
+
+// Inherit returns a new route for the heir, with another match and further guards.
+func (x Rules) Inherit(heir Rule, match ir.Match, guards []RuleGuard) (Rule, []snapshot.Diagnostic) {
+	route, layers := *heir.Route, slices.Clip(heir.layers)
+	route.Match = match
+	hasOwnLimit := slices.ContainsFunc(layers, func(l layer) bool { return l.level >= levelRoute && slices.ContainsFunc(l.Guards, isRateLimit) })
+	for _, g := range guards {
+		switch {
+		case g.layer != nil:
+			// Like another member of a canary group, the policy supplies only guards, and the heir can skip optional ones.
+			l := layer{new(*g.layer.RoutePolicy), levelSplit, g.layer.target, g.layer.section}
+			l.Guards = slices.DeleteFunc(slices.Clone(l.Guards), func(g ir.PolicyGuard) bool { return hasOwnLimit && isRateLimit(g) })
+			layers = append(layers, l)
+		case g.feature != nil:
+			route.Features = append(slices.Clip(route.Features), g.feature)
+		default:
+			route = *route.Closed(http.StatusServiceUnavailable, false).Because(ir.ReasonInvalidRoute)
+		}
+	}
+	a := x.pass.withGuards(&route, layers)
+	x.pass.restrictRewrittenPaths(a.route)
+	return Rule{Route: a.route, Guards: slices.Concat(heir.Guards, guards), layers: layers}, a.diagnostics
+}
+
+// lostAuthFilter reports whether the route is a closed rule with an ExternalAuth filter. Its heirs close too.
+func (p *pass) lostAuthFilter(r *ir.Route) bool {
+	if r.Rule == 0 || len(r.Origins) == 0 || len(r.Features) > 0 || r.Blocking() != ir.FailedClosed {
+		return false
+	}
+	return len(ruleOf(outlinesOf(p.get(r.Origins[0])), r).auth) > 0
+}
+
+// guardsWholeRule reports whether the policy has an access guard, or is closed and may have meant one.
+func guardsWholeRule(p *ir.RoutePolicy) bool {
+	return (p.Closed && len(p.Guards) == 0) || slices.ContainsFunc(p.Guards, func(g ir.PolicyGuard) bool {
+		return !isRateLimit(g) && g.Feature.Traits().Guard != ir.GuardPaths
+	})
+}
+
+func restrictedBy(p *ir.RoutePolicy) (prefixes []string) {
+	for _, g := range p.Guards {
+		prefixes = append(prefixes, g.Feature.Traits().Paths...)
+	}
+	return prefixes
+}
+
+// IsTranslated reports whether the guard comes from another gateway's policy or from an Ingress annotation.
+func (g RuleGuard) IsTranslated() bool {
+	source := g.ID.Origin
+	if g.layer != nil {
+		if isForeign(g.layer.RoutePolicy) {
+			return true
+		}
+		source = g.layer.Origin.Root().Ref
+	}
+	return source.Kind == "Ingress" || api.IsForeignPolicy(source.GroupKind())
+}
+
+// MayAffect reports whether an object in one namespace may change the guards of a rule in another.
+func (s *Stage) MayAffect(from, to string) bool {
+	if from == to || s.isPlatform(from) {
+		return true
+	}
+	return s.Grants != nil && s.Grants.Owner(from).Tenant != nil && s.Grants.Owner(from).Tenant == s.Grants.Owner(to).Tenant
+}
