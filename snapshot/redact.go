@@ -13,6 +13,9 @@ var (
 	urlQuery   = regexp.MustCompile(`(\w://[^\s"?]*\?)[^\s"]*[^\s"\\:,;.)]`)
 )
 
+// Mask replaces a value that may be a credential.
+const Mask = "xxxxx"
+
 // RedactURLs replaces the user information and the query of every URL in text. Both can hold credentials.
 func RedactURLs(text string) string {
 	if strings.Contains(text, "@") {

@@ -59,7 +59,7 @@ type httpsRedirector interface {
 // routeCloser is an *ir.Rewriter.
 type routeCloser interface {
 	CloseObjects(*ir.Program, map[ir.Origin]bool) *ir.Program
-	CloseAddressGuards(p *ir.Program, chains func(*ir.Listener, *ir.FilterChain) bool, routes func(*ir.VirtualHost, *ir.Route) bool) *ir.Program
+	CloseOnChains(p *ir.Program, chains func(*ir.Listener, *ir.FilterChain) bool, routes func(*ir.FilterChain, *ir.VirtualHost, *ir.Route) bool) *ir.Program
 }
 
 // sessionSeparator is a *cookies.Sessions.

@@ -61,12 +61,13 @@ type GuardAnnotation struct {
 	Field, Problem, Help string
 }
 
-// GuardStrength is a kind of guard. Each one can replace the earlier ones.
+// GuardStrength is what a guard asks of a client. Each one can replace the earlier ones. The package strength determines it.
 type GuardStrength uint8
 
 // The strengths.
 const (
-	DenyList GuardStrength = iota
+	NoGuard GuardStrength = iota
+	DenyList
 	AllowList
 	Login
 )

@@ -54,9 +54,8 @@ func (w *Rewriter[State]) Close(p *Program, routes func(*RouteConfig, *VirtualHo
 	})
 }
 
-// CloseAddressGuards is Close for the routes that would take a proxy's address for the client's. It offers routes only those that
-// admit or reject by address, on the selected HTTP filter chains.
-func (w *Rewriter[State]) CloseAddressGuards(p *Program, chains func(*Listener, *FilterChain) bool, routes func(*VirtualHost, *Route) bool) *Program {
+// CloseOnChains is Close for the routes of the selected HTTP filter chains. The chains stay open.
+func (w *Rewriter[State]) CloseOnChains(p *Program, chains func(*Listener, *FilterChain) bool, routes func(*FilterChain, *VirtualHost, *Route) bool) *Program {
 	byConfig := map[string]*FilterChain{}
 	for _, l := range p.Listeners {
 		for _, c := range l.Chains {
@@ -72,7 +71,7 @@ func (w *Rewriter[State]) CloseAddressGuards(p *Program, chains func(*Listener, 
 	w.Reason = ReasonFailClosed
 	return w.Close(p, func(config *RouteConfig, v *VirtualHost, r *Route) bool {
 		chain := byConfig[config.Name]
-		return chain != nil && r.DependsOnAddress(chain) && routes(v, r)
+		return chain != nil && routes(chain, v, r)
 	}, func(*Listener, *FilterChain) bool { return false })
 }
 

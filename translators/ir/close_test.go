@@ -132,7 +132,7 @@ func TestCloseObjectsClosesTheirRoutesHostsMirrorsAndStreams(t *testing.T) {
 	testenv.Equal(t, "other objects change nothing", w.CloseObjects(p, map[Origin]bool{{Name: "other"}: true}) == p, true)
 }
 
-func TestCloseAddressGuardsClosesOnlyTheSelectedRoutes(t *testing.T) {
+func TestCloseOnChainsClosesOnlyTheSelectedRoutes(t *testing.T) {
 	t.Parallel()
 	guard := []*Feature{{Addresses: &AddressRules{Allow: office}}}
 	host := func(routes ...*Route) *VirtualHost { return &VirtualHost{Routes: routes} }
@@ -141,11 +141,12 @@ func TestCloseAddressGuardsClosesOnlyTheSelectedRoutes(t *testing.T) {
 			{Name: "a", HTTP: &HTTPChain{RouteConfig: "a"}}, {Name: "b", HTTP: &HTTPChain{RouteConfig: "b"}}, {Name: "tcp", TCP: &TCPChain{}},
 		}}},
 		RouteConfigs: []*RouteConfig{
-			routeConfig("a", host(&Route{Name: "guarded", Features: guard}, &Route{Name: "spared", Features: guard}, &Route{Name: "open"})),
+			routeConfig("a", host(&Route{Name: "guarded", Features: guard}, &Route{Name: "spared", Features: guard})),
 			routeConfig("b", host(&Route{Name: "elsewhere", Features: guard})),
 		},
 	}
-	got := new(Rewriter[struct{}]).CloseAddressGuards(p,
-		func(_ *Listener, c *FilterChain) bool { return c.Name != "b" }, func(_ *VirtualHost, r *Route) bool { return r.Name != "spared" })
+	got := new(Rewriter[struct{}]).CloseOnChains(p,
+		func(_ *Listener, c *FilterChain) bool { return c.Name != "b" },
+		func(_ *FilterChain, _ *VirtualHost, r *Route) bool { return r.Name != "spared" })
 	testenv.Equal(t, "closed", closedParts(got), []string{"guarded fail_closed", "chain a", "chain b", "chain tcp"})
 }

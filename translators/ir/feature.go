@@ -147,39 +147,6 @@ func (f *Feature) ControlsAccess() bool {
 	return t.Protects() && t.Guard != GuardPaths
 }
 
-// RejectsStrangers reports whether the feature keeps out a client about which nothing is known: it is required authentication, an
-// allow list or allow rules. It is false for every other guard, so use it only where true opens a route or hides a warning. f may be nil.
-func (f *Feature) RejectsStrangers() bool {
-	switch t := f.Traits(); {
-	case t.Guard == GuardAuthentication:
-		return !t.Anonymous
-	case f == nil:
-	case f.Addresses != nil:
-		return len(f.Addresses.Allow) > 0
-	case f.Authorization != nil:
-		return len(f.Authorization.Allow) > 0
-	}
-	return false
-}
-
-// OnlyDenies reports whether the feature is a guard that admits every client that it does not list, such as ipDeny.
-func (f *Feature) OnlyDenies() bool {
-	switch {
-	case f == nil:
-	case f.Addresses != nil:
-		return len(f.Addresses.Allow) == 0
-	case f.Authorization != nil:
-		return len(f.Authorization.Allow) == 0
-	}
-	return false
-}
-
-// AlwaysAuthenticates reports whether the feature requires credentials from every client.
-func (f *Feature) AlwaysAuthenticates() bool {
-	t := f.Traits()
-	return t.Guard == GuardAuthentication && !t.Anonymous && len(f.SkipFrom) == 0
-}
-
 // WithFeatures returns a copy of the route with further features.
 func (r *Route) WithFeatures(features ...*Feature) *Route {
 	out := *r

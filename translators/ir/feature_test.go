@@ -57,21 +57,21 @@ func TestFeatureClassification(t *testing.T) {
 		"nil":                {nil, ""},
 		"body limit":         {&Feature{BodyLimit: &BodyLimit{}}, ""},
 		"skipped rate limit": {&Feature{LocalRateLimit: &LocalRateLimit{}, SkipFrom: office}, ""},
-		"JWT":                {&Feature{JWT: &JWT{}}, "authenticates controls"},
+		"JWT":                {&Feature{JWT: &JWT{}}, "controls"},
 		"optional JWT":       {&Feature{JWT: &JWT{Optional: true}}, "controls"},
 		"skipped JWT":        {&Feature{JWT: &JWT{}, SkipFrom: office}, "byAddress controls"},
 		"allow list":         {&Feature{Addresses: &AddressRules{Allow: office}}, "byAddress controls"},
-		"deny list":          {&Feature{Addresses: &AddressRules{Deny: office}}, "byAddress controls onlyDenies"},
-		"closed lists":       {&Feature{Addresses: &AddressRules{Closed: "why"}}, "byAddress controls onlyDenies"},
+		"deny list":          {&Feature{Addresses: &AddressRules{Deny: office}}, "byAddress controls"},
+		"closed lists":       {&Feature{Addresses: &AddressRules{Closed: "why"}}, "byAddress controls"},
 		"allowed addresses":  {&Feature{Authorization: &Authorization{Allow: byAddress}}, "byAddress controls"},
-		"denied claims":      {&Feature{Authorization: &Authorization{Deny: byClaim}}, "controls onlyDenies"},
+		"denied claims":      {&Feature{Authorization: &Authorization{Deny: byClaim}}, "controls"},
 		"restricted paths":   {&Feature{RestrictedPaths: &RestrictedPaths{}}, ""},
 		"custom filter":      {&Feature{Custom: &CustomFilter{}}, ""},
 		"custom guard":       {&Feature{Custom: &CustomFilter{Guard: true}}, "controls"},
 	} {
 		f := c.feature
 		testenv.Equal(t, name, holding(map[string]bool{
-			"authenticates": f.AlwaysAuthenticates(), "byAddress": f.GuardsByAddress(), "controls": f.ControlsAccess(), "onlyDenies": f.OnlyDenies(),
+			"byAddress": f.GuardsByAddress(), "controls": f.ControlsAccess(),
 		}), c.want)
 	}
 	for name, c := range map[string]struct {

@@ -1,8 +1,11 @@
 package ir
 
 import (
+	"cmp"
 	"iter"
+	"net"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -51,3 +54,28 @@ func (s *Secret) name() string          { return s.Name }
 func (r *Resource) name() string        { return r.Name }
 func (s *EndpointSet) name() string     { return s.Name }
 func (r *EndpointRequest) name() string { return r.Name }
+
+// Target returns the address or endpoint set of a cluster, which stays the same when a setting changes the cluster's name.
+// It returns the name of a cluster that the program lacks.
+func (p *Program) Target(cluster string) string {
+	c := Find(p.Clusters, cluster)
+	if c == nil {
+		return cluster
+	}
+	c, _ = c.SplitStandby()
+	if c.Host != "" {
+		return net.JoinHostPort(c.Host, strconv.Itoa(int(c.Port)))
+	}
+	return cmp.Or(c.EndpointSet, cluster)
+}
+
+func (c *FilterChain) Filter(name string) Filter {
+	if c.HTTP != nil {
+		for _, f := range c.HTTP.Filters {
+			if f.Name == name {
+				return *f
+			}
+		}
+	}
+	return Filter{}
+}

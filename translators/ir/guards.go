@@ -1,7 +1,5 @@
 package ir
 
-import "slices"
-
 // AmbiguousRouteName names the routes that reject other spellings of a guarded or closed route's path and host. Use it only to read
 // Envoy's configuration, which has no roles. Route.RejectsSpellings recognizes them in the IR.
 const AmbiguousRouteName = "chancery/ambiguous-request"
@@ -58,11 +56,6 @@ func GuardsOf(chain *FilterChain, route *Route) Guards {
 	return g
 }
 
-// Authenticated reports whether the chain's authorization service or a feature of the route authenticates every request.
-func (g Guards) Authenticated() bool {
-	return g.Auth != nil || slices.ContainsFunc(g.Features, (*Feature).AlwaysAuthenticates)
-}
-
 // Closed reports whether a guard rejects every request.
 func (g Guards) Closed() bool {
 	authClosed := g.Auth != nil && g.Auth.Closed != ""
@@ -83,18 +76,4 @@ func (f *Feature) GuardsByAddress() bool {
 func (l *Listener) TrustsProxy(c *HTTPChain) bool {
 	// Envoy keeps X-Forwarded-Proto exactly if it trusts a proxy's headers.
 	return l.ProxyProtocol || !c.OverwritesForwardedProto()
-}
-
-// DependsOnAddress reports whether a guard of the route, or a list of the Module resource, admits or rejects by address.
-func (r *Route) DependsOnAddress(c *FilterChain) bool {
-	if slices.ContainsFunc(r.Features, func(f *Feature) bool { return f.GuardsByAddress() && !admitsEveryone(f.Addresses) }) {
-		return true
-	}
-	hasNothingToProtect := r.Own || r.Rejects() || r.IsChallenge()
-	return !hasNothingToProtect && GuardsOf(c, r).Addresses != nil
-}
-
-// admitsEveryone recognizes 0.0.0.0/0, with which a public Ingress overrides a default allow list. rules may be nil.
-func admitsEveryone(rules *AddressRules) bool {
-	return rules != nil && len(rules.Deny) == 0 && slices.Contains(rules.Allow, AddressRange{Prefix: "0.0.0.0"})
 }

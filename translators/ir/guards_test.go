@@ -36,11 +36,11 @@ func TestGuardsAuthenticateOrClose(t *testing.T) {
 		want   string
 	}{
 		"none":             {Guards{}, ""},
-		"AuthService":      {Guards{Auth: &ExtAuthz{}}, "authenticated"},
-		"JWT":              {Guards{Features: []*Feature{{JWT: &JWT{}}}}, "authenticated"},
+		"AuthService":      {Guards{Auth: &ExtAuthz{}}, ""},
+		"JWT":              {Guards{Features: []*Feature{{JWT: &JWT{}}}}, ""},
 		"closed addresses": {Guards{Addresses: &AddressRules{Closed: "why"}}, "closed"},
 	} {
-		testenv.Equal(t, name, holding(map[string]bool{"authenticated": c.guards.Authenticated(), "closed": c.guards.Closed()}), c.want)
+		testenv.Equal(t, name, holding(map[string]bool{"closed": c.guards.Closed()}), c.want)
 	}
 }
 
@@ -59,29 +59,6 @@ func TestListenerTrustsAProxyUnlessItOverwritesTheScheme(t *testing.T) {
 		"no chain":              {nil, false, true},
 	} {
 		testenv.Equal(t, name, (&Listener{ProxyProtocol: c.proxyProtocol}).TrustsProxy(c.chain), c.want)
-	}
-}
-
-func TestRouteDependsOnTheAddressOnlyIfThatCanRejectIt(t *testing.T) {
-	t.Parallel()
-	everyone := []AddressRange{{Prefix: "0.0.0.0"}}
-	plain, listed := &HTTPChain{}, &HTTPChain{Filters: []*Filter{{Config: &AddressRules{Allow: office}}}}
-	guarded := func(f Feature) Route { return Route{Features: []*Feature{&f}} }
-	for name, c := range map[string]struct {
-		route Route
-		chain *HTTPChain
-		want  bool
-	}{
-		"no guard":             {Route{}, plain, false},
-		"JWT":                  {guarded(Feature{JWT: &JWT{}}), plain, false},
-		"skipped JWT":          {guarded(Feature{JWT: &JWT{}, SkipFrom: office}), plain, true},
-		"allow list":           {guarded(Feature{Addresses: &AddressRules{Allow: office}}), plain, true},
-		"everyone":             {guarded(Feature{Addresses: &AddressRules{Allow: everyone}}), plain, false},
-		"everyone except some": {guarded(Feature{Addresses: &AddressRules{Allow: everyone, Deny: office}}), plain, true},
-		"global list":          {Route{}, listed, true},
-		"own response":         {Route{Own: true}, listed, false},
-	} {
-		testenv.Equal(t, name, c.route.DependsOnAddress(&FilterChain{HTTP: c.chain}), c.want)
 	}
 }
 

@@ -60,3 +60,6 @@ func bareSegments(path string) string {
 	}
 	return out
 }
+
+// RestrictsPaths reports whether the feature, which may be nil, is a restrictedPaths.
+func (f *Feature) RestrictsPaths() bool { return f != nil && f.RestrictedPaths != nil }

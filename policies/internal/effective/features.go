@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // addFeatures adds the route's own guards.
@@ -38,7 +39,7 @@ func (b *builder) addFeatures(r *Route, features []*ir.Feature) {
 			s.Field = "" // it is not a field of the route's object
 			guard.Services = append(guard.Services, s)
 		}
-		if f.AlwaysAuthenticates() {
+		if strength.AsksEveryClient(f) {
 			first := !r.Auth.External && len(r.Auth.Methods) == 0
 			r.Auth.FailOpen = traits.FailOpen && (first || r.Auth.FailOpen)
 			r.Auth.Required, r.Auth.Methods = true, sortedSet(append(r.Auth.Methods, kind))
@@ -62,7 +63,7 @@ func (b *builder) addFeatures(r *Route, features []*ir.Feature) {
 			l := f.LocalRateLimit
 			r.RateLimit.Local = append(r.RateLimit.Local, LocalRateLimit{l.Requests, l.IntervalMillis, cmp.Or(l.Burst, l.Requests), l.PerClientAddress, l.PerHeader, guard.SkipFrom})
 		}
-		if traits.Guard == ir.GuardAuthentication && !f.AlwaysAuthenticates() {
+		if traits.Guard == ir.GuardAuthentication && !strength.AsksEveryClient(f) {
 			r.Auth.Optional = append(r.Auth.Optional, guard)
 		} else {
 			r.Guards = append(r.Guards, guard)

@@ -10,6 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // accessCheck holds the closures that the compiler applies, and the caches that comparisons keep between rounds.
@@ -177,7 +178,7 @@ func (c *comparison) closeIfTooOpen(w access.Widening) {
 // isToleratedChange reports whether a weakening is a difference in the forwarded request that no rejected RoutePolicy asks for.
 // The previous version of a route keeps its own rewrite and headers. But if a broken edit of a policy also sets "x-role: guest",
 // its previous version would forward GET / with the client's "x-role: admin".
-func (c *comparison) isToleratedChange(w access.Weakening) bool {
+func (c *comparison) isToleratedChange(w strength.Weakening) bool {
 	if w.Guard != access.MissingChange && w.Guard != access.RemovedChange {
 		return false
 	}

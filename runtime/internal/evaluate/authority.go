@@ -6,6 +6,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // This file limits whose requests an object can close. Without a limit, anyone who may create a broken object could stop the routes
@@ -149,7 +150,7 @@ func (in *round) isTakeover(by claimant, w *access.Widening) bool {
 // onlyReplacesGuards reports whether the requests pass another guard in place of each intended one. If a second AuthService is
 // denied, GET /admin keeps working with the login of the first.
 func onlyReplacesGuards(w *access.Widening) bool {
-	isMissing := func(x access.Weakening) bool { return !x.Replaced }
+	isMissing := func(x strength.Weakening) bool { return !x.Replaced }
 	return len(w.Weakenings) > 0 && !slices.ContainsFunc(w.Weakenings, isMissing)
 }
 

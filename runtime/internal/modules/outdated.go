@@ -9,6 +9,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators/envoy"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // A unit that keeps its last output after a failure misses later edits. As for the previous version of an object, requests that
@@ -33,7 +34,7 @@ func restrictNodes(output, current *ir.Program, units []cachedUnit[node]) *ir.Pr
 // lacksOnlyPolicyGuards selects the routes that the guard-wasm-routes pass repairs.
 func lacksOnlyPolicyGuards(w access.Widening) bool {
 	isPolicy := func(o ir.Origin) bool { return o.GroupKind() == v1alpha1.KindRoutePolicy }
-	other := func(x access.Weakening) bool { return !slices.ContainsFunc(x.Origins, isPolicy) }
+	other := func(x strength.Weakening) bool { return !slices.ContainsFunc(x.Origins, isPolicy) }
 	return w.Kind == access.Weakened && w.Route != nil && slices.Equal(w.Origins, w.BaselineOrigins) && !slices.ContainsFunc(w.Weakenings, other)
 }
 

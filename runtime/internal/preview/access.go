@@ -18,6 +18,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/source/kube"
 	"github.com/chancery-gateway/chancery/translators/frontend/ingress"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // AccessReport is the output of diff --access.
@@ -41,8 +42,8 @@ func (c *Comparison) Diff(allowNewRoutes bool) access.Report {
 		r.Changes = slices.DeleteFunc(r.Changes, access.Change.ExposesProbe) // Other gateways have none.
 		r.Widens = len(r.Changes) > 0
 	}
-	isKnownGuard := func(w access.Weakening) bool {
-		return w.Guard != access.CustomFilter || !slices.ContainsFunc(w.Origins, func(ref snapshot.Ref) bool { return c.partial[ref] })
+	isKnownGuard := func(w strength.Weakening) bool {
+		return w.Guard != strength.CustomFilter || !slices.ContainsFunc(w.Origins, func(ref snapshot.Ref) bool { return c.partial[ref] })
 	}
 	for i, change := range r.Changes {
 		// An unknown guard, such as a snippet that sets a header, need not have rejected a request.

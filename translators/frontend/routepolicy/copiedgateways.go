@@ -7,6 +7,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/frontend/gatewayapi"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 var codeUnguardedCopy = snapshot.Notice.Code("CH-ATTACH-104", "A route is guarded only on the adopted Gateway",
@@ -23,8 +24,8 @@ func (f *FrontEnd) unguardedCopies(p *ir.Program, v *snapshot.View) (warnings []
 		return o != nil && gatewayapi.OwnershipOf(o, &f.options, v) == gatewayapi.Adopted
 	}
 	// A translator's guard may be a login, so its loss is reported. It may also admit strangers, so it replaces no login.
-	mayRejectStrangers := func(f *ir.Feature) bool { return f.RejectsStrangers() || f.Traits().Guard == ir.GuardCustom }
-	losing := placesThatLose(p, (*ir.Feature).RejectsStrangers, isAdopted)
+	mayRejectStrangers := func(f *ir.Feature) bool { return replacesForeignGuard(f) || f.Traits().Guard == ir.GuardCustom }
+	losing := placesThatLose(p, strength.CertainlyRejectsStrangers, isAdopted)
 	losing = append(losing, placesThatLose(p, mayRejectStrangers, isAdopted)...)
 	reported := map[[2]snapshot.Ref]bool{}
 	for _, place := range losing {

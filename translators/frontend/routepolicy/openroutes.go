@@ -12,6 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/frontend/gatewayapi"
 	"github.com/chancery-gateway/chancery/translators/frontend/ingress"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // policyTarget is an object, or one of its listeners or rules. It has no API group, because policies often omit that.
@@ -78,8 +79,10 @@ type routePlace struct {
 // unguardedPlaces returns the places that forward the traffic of strangers. A deny list on a Gateway must not hide the lost logins
 // of all its routes.
 func unguardedPlaces(p *ir.Program) map[routePlace]bool {
-	return placesWithout(p, (*ir.Feature).RejectsStrangers)
+	return placesWithout(p, replacesForeignGuard)
 }
+
+func replacesForeignGuard(f *ir.Feature) bool { return strength.Declared(f) >= ir.AllowList }
 
 // placesWithout returns the places that forward traffic without such a guard.
 func placesWithout(p *ir.Program, isGuard func(*ir.Feature) bool) map[routePlace]bool {

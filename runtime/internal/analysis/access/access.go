@@ -3,8 +3,10 @@ package access
 import (
 	"slices"
 
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // Kind says how access widens.
@@ -31,7 +33,7 @@ type Backend struct {
 // Widening is a set of requests that one route serves more openly than the baseline does.
 type Widening struct {
 	Kind       Kind
-	Weakenings []Weakening
+	Weakenings []strength.Weakening
 	// Request is an example. If Uncertain is set, the set may be empty and the example is only approximate.
 	Request   simulator.Request
 	Uncertain bool
@@ -111,7 +113,7 @@ func (c *Comparer) Compare(base, next *ir.Program) []Widening {
 	c.rules = map[hostRules]*ruleTable{}
 
 	var out []Widening
-	credentials, backends := newCredentials(base, next), changedBackends(base, next)
+	credentials, backends := strength.NewCredentials(base, next), changedBackends(base, next)
 	// A listener that only the baseline has cannot widen access.
 	for _, l := range next.Listeners {
 		was := side{program: base, listener: counterpart(base, l), patches: c.patches.base}
@@ -119,7 +121,7 @@ func (c *Comparer) Compare(base, next *ir.Program) []Widening {
 		for _, conn := range connections(was, now) {
 			conn.newCredentials, conn.changedBackends = credentials, backends
 			if c.detailed { // It needs a review, but is no reason to close a port.
-				conn.weakenings = appendFound(conn.weakenings, conn.forwardedWeakening())
+				conn.weakenings = listutil.AppendFound(conn.weakenings, conn.forwardedWeakening())
 			}
 			conn.sameChainGuards = conn.keepsChainGuards() && c.patches.areEqual()
 			c.patches.checkUnrouted(conn)
@@ -154,7 +156,7 @@ func (c *Comparer) compareConnection(out []Widening, conn *connection) []Widenin
 
 // Opens separates widenings from the differences that any fallback has. It removes the weakenings that do not count.
 func (w *Widening) Opens() bool {
-	w.Weakenings = slices.DeleteFunc(slices.Clone(w.Weakenings), Weakening.hasUnknownIntent)
+	w.Weakenings = slices.DeleteFunc(slices.Clone(w.Weakenings), hasUnknownIntent)
 	switch {
 	case len(w.Weakenings) > 0:
 		return true
@@ -173,7 +175,7 @@ func (w *Widening) Opens() bool {
 
 // hasUnknownIntent reports whether one script or TLS setting only differs from another. An invalid script or cipher list does not
 // show how strict its author wanted to be, and a typo in it must not close every request of the listener.
-func (w Weakening) hasUnknownIntent() bool {
-	isScriptOrTLS := w.Guard == Script || w.Guard == TLS
+func hasUnknownIntent(w strength.Weakening) bool {
+	isScriptOrTLS := w.Guard == strength.Script || w.Guard == strength.TLS
 	return w.Replaced && isScriptOrTLS
 }

@@ -7,8 +7,10 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // This file keeps requests guarded after a RoutePolicy has lost its target. If the guarded route for /admin is deleted, GET /admin
@@ -54,7 +56,7 @@ func (a Area) RuleHosts() (hosts []string) {
 // Keep returns the area with only the rules of the objects that keep accepts, and whether any remain.
 func (a Area) Keep(keep func(ir.Origin) bool) (Area, bool) {
 	a.Rules = slices.DeleteFunc(slices.Clone(a.Rules), func(r AreaRule) bool { return !r.isException() && !keep(r.Object) })
-	return a, !every(a.Rules, AreaRule.isException)
+	return a, !listutil.Every(a.Rules, AreaRule.isException)
 }
 
 // areaSource is what the areas of one virtual host have in common.
@@ -250,7 +252,7 @@ func (x *Tables) Unguarded(a *Area, policy *ir.RoutePolicy) (out []Widening) {
 	area, restrictions := x.areaTable(wanted), restrictionsOf(policy)
 	for _, t := range tables {
 		sameSocket := t.isOn(a.Sockets)
-		wasNeverGuarded := !sameSocket && subset(t.sockets, a.OtherSockets)
+		wasNeverGuarded := !sameSocket && listutil.Subset(t.sockets, a.OtherSockets)
 		if wasNeverGuarded {
 			continue
 		}
@@ -262,10 +264,10 @@ func (x *Tables) Unguarded(a *Area, policy *ir.RoutePolicy) (out []Widening) {
 		isOpen := func(r *ir.Route) bool { return needsPolicy(r) && t.isWeaker(r, policy) }
 		for _, scope := range scopes[t] {
 			out = x.search(out, t, scope, area, isOpen)
-			for _, scope.prefix = range restrictedPrefixes(restrictions) {
+			for _, scope.prefix = range strength.RestrictedPrefixes(restrictions) {
 				out = x.search(out, t, scope, area, func(r *ir.Route) bool {
 					lacksPolicy := needsPolicy(r) && !slices.Contains(r.Policies, policy.Origin.Ref)
-					return lacksPolicy && !isOpen(r) && servedRoute{t.side, r}.newClient(restrictions, scope.prefix).exists()
+					return lacksPolicy && !isOpen(r) && strength.NewClientBelow(scope.prefix, restrictions, ir.GuardsOf(t.chain, r), &r.Match).Exists()
 				})
 			}
 		}
@@ -392,6 +394,6 @@ func (s side) isWeakerThan(policy *ir.RoutePolicy, now ir.Guards) bool {
 			was.Features = append(was.Features, g.Feature)
 		}
 	}
-	c := connection{base: s, next: s}
-	return len(c.featureWeakenings(was, now)) > 0
+	c := strength.Comparison{Base: s.place(), Next: s.place()}
+	return len(c.OfFeatures(was, now)) > 0
 }

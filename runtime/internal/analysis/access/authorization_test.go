@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
@@ -78,7 +79,7 @@ func (c ruleClient) matches(rule v1alpha1.AuthorizationRule) bool {
 	}
 	contains := func(prefix string) bool { return netip.MustParsePrefix(prefix).Contains(c.address) }
 	inRange := rule.Addresses == nil || slices.ContainsFunc(rule.Addresses, contains)
-	return inRange && every(slices.Concat(rule.Claims, rule.Headers), meets)
+	return inRange && listutil.Every(slices.Concat(rule.Claims, rule.Headers), meets)
 }
 
 func (c ruleClient) passes(guard v1alpha1.Authorization) bool {

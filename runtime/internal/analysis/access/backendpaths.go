@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // This file compares the paths that backends receive. Envoy applies the guards of the route that matches before the rewrite, so an
@@ -77,7 +78,7 @@ type backendPath struct {
 	certain bool
 	// guardedBy are the origins of another route that forwards the path, and lacking are its further guards.
 	guardedBy []ir.Origin
-	lacking   []Weakening
+	lacking   []strength.Weakening
 	// alias is the backend of that route if it is not known to be the same.
 	alias string
 }
@@ -120,7 +121,7 @@ func (x *pathSearch) guardedPath(w *Widening, services []string, index *backendI
 			for other := range index.guardedRoutes(service).matching("", own.key, true) {
 				compared++
 				if compared > maxGuardedRoutes {
-					return &backendPath{guardedBy: other.route.Origins, lacking: []Weakening{{Guard: Authentication, Replaced: true,
+					return &backendPath{guardedBy: other.route.Origins, lacking: []strength.Weakening{{Guard: strength.Authentication, Replaced: true,
 						Detail: "the backend has too many guarded routes to compare"}}}
 				}
 				lacking := w.served().lacks(other.servedRoute)

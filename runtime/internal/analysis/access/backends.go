@@ -8,7 +8,9 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/xdswrites"
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // service is like target, but has one spelling for a port of a Kubernetes Service, whichever API or resolver names it.
@@ -18,7 +20,7 @@ func (s side) service(cluster string) string {
 	} else if len(c.More) > 0 {
 		return spellTarget(ir.Target{Host: c.Host, Port: c.Port})
 	}
-	return strings.TrimPrefix(s.target(cluster), ir.ServiceSetPrefix)
+	return strings.TrimPrefix(s.program.Target(cluster), ir.ServiceSetPrefix)
 }
 
 // clusters returns those of a route, or of the TCP chain if the route is nil.
@@ -64,7 +66,7 @@ func (r servedRoute) guardKey() string {
 	}
 	for _, f := range g.Features {
 		kind, config := f.Config()
-		if f.Addresses != nil && isLong(f.Addresses) { // Its routes share it, and need not repeat its text.
+		if f.Addresses != nil && strength.IsLong(f.Addresses) { // Its routes share it, and need not repeat its text.
 			parts = append(parts, fmt.Sprintf("%p", f))
 			continue
 		}
@@ -91,9 +93,9 @@ func (r servedRoute) describeGuards() (out []string) {
 		out = append(out, g.Addresses.String())
 	}
 	if g.Auth != nil {
-		out = append(out, "authentication service "+strings.TrimPrefix(r.target(g.Auth.Cluster), ir.ServiceSetPrefix))
+		out = append(out, "authentication service "+strings.TrimPrefix(r.program.Target(g.Auth.Cluster), ir.ServiceSetPrefix))
 	}
-	if isMandatory(g.RateLimit) {
+	if strength.IsMandatory(g.RateLimit) {
 		out = append(out, "rate limit service")
 	}
 	for _, f := range g.Features {
@@ -104,31 +106,22 @@ func (r servedRoute) describeGuards() (out []string) {
 
 func requiresCertificate(g ir.Guards) bool { return g.TLS != nil && g.TLS.RequireClientCertificate }
 
-// isOpen reports whether a client needs neither credentials nor a listed address to pass the guards.
-func isOpen(g ir.Guards) bool {
-	authenticates := g.Auth != nil || requiresCertificate(g) || slices.ContainsFunc(g.Features, needsCredentialsOrAddress)
-	// A deny list or a rate limit still admits GET / from almost anyone.
-	hasAllowList := slices.ContainsFunc(g.AddressRules(), func(r *ir.AddressRules) bool { return len(r.Allow) > 0 })
-	hasAllowRules := slices.ContainsFunc(g.Features, func(f *ir.Feature) bool { return f.Authorization != nil && len(f.Authorization.Allow) > 0 })
-	return !authenticates && !hasAllowList && !hasAllowRules
-}
-
 // lacks returns the guards of another route, which may be on another host or port, that r does not have.
-func (r servedRoute) lacks(other servedRoute) []Weakening {
+func (r servedRoute) lacks(other servedRoute) []strength.Weakening {
 	c := connection{base: other.side, next: r.side, betweenRoutes: true}
 	c.weakenings = c.chainWeakenings()
-	out := slices.DeleteFunc(c.routeWeakenings(other.route, r.route), Weakening.admitsSameClients)
+	out := slices.DeleteFunc(c.routeWeakenings(other.route, r.route), admitsSameClients)
 	// For a clear-text chain, chainWeakenings reports only the loss of TLS, which was just removed.
 	if r.chain.TLS == nil && requiresCertificate(other.guards()) {
-		out = append(out, Weakening{Guard: ClientCertificate, Detail: noCertificate})
+		out = append(out, strength.Weakening{Guard: strength.ClientCertificate, Detail: strength.NoCertificate})
 	}
 	return out
 }
 
 // admitsSameClients reports whether the weakening concerns only how clients reach a backend. A route for http://a.test/ bypasses
 // no guard of an open route for https://b.test/.
-func (w Weakening) admitsSameClients() bool {
-	return w.Guard == TLS || w.Guard == UpstreamTLS || w.Guard == Upgrade || w.Guard == CORS
+func admitsSameClients(w strength.Weakening) bool {
+	return w.Guard == strength.TLS || w.Guard == strength.UpstreamTLS || w.Guard == strength.Upgrade || w.Guard == strength.CORS
 }
 
 // backendIndex holds the forwarding routes of a program by service. It is filled on first use.
@@ -200,7 +193,7 @@ func (x *backendIndex) requiresAuthentication(service string) bool {
 	routes := x.routesTo(service)
 	all, cached := x.authenticated[service]
 	if !cached {
-		all = len(routes) > 0 && every(routes, func(r servedRoute) bool { return r.guards().Authenticated() })
+		all = len(routes) > 0 && listutil.Every(routes, func(r servedRoute) bool { return strength.AnyAsksEveryClient(r.guards()) })
 		x.authenticated[service] = all
 	}
 	return all

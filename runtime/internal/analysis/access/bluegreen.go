@@ -7,8 +7,10 @@ import (
 	"strconv"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // A route can switch between the Services of a group without widening access, as from web-blue to web-green. The approval moves to
@@ -51,12 +53,12 @@ func (d *differ) switchesColor(w *Widening) bool {
 	}
 	conn := w.site.conn
 	was := conn.base.clusters(w.Baseline)
-	return every(conn.next.clusters(w.Route), func(now ir.WeightedCluster) bool {
+	return listutil.Every(conn.next.clusters(w.Route), func(now ir.WeightedCluster) bool {
 		backends := conn.next.backends([]ir.WeightedCluster{now})
 		if slices.ContainsFunc(was, func(old ir.WeightedCluster) bool { return d.isOtherColor(old.Cluster, now.Cluster) }) {
 			backends = backends[1:] // A standby is compared like any other backend.
 		}
-		return subset(backends, conn.base.backends(was))
+		return listutil.Subset(backends, conn.base.backends(was))
 	})
 }
 
@@ -66,7 +68,7 @@ func (d *differ) isOtherColor(was, now string) bool {
 	// The programs of the comparison have the targets of ExternalName Services in place of those Services.
 	from, _ := side{program: old.Program}.cluster(was).SplitStandby()
 	to, _ := side{program: current.Program}.cluster(now).SplitStandby()
-	if from.Service == to.Service || tlsStrength(to.TLS) < tlsStrength(from.TLS) {
+	if from.Service == to.Service || strength.OfUpstream(to.TLS) < strength.OfUpstream(from.TLS) {
 		return false
 	}
 	ports := []ServicePort{{from.Namespace, from.Service, servicePort(from)}, {to.Namespace, to.Service, servicePort(to)}}
@@ -88,7 +90,7 @@ func (d *differ) groupChanges() (changes []Change) {
 		switch {
 		case groupOf(o) != groupOf(old.Admitted.Get(snapshot.KindService, o.Namespace, o.Name)):
 			effect = "joins the group " + strconv.Quote(groupOf(o))
-		case !subset(destinationsOf(o, now), destinationsOf(o, old)):
+		case !listutil.Subset(destinationsOf(o, now), destinationsOf(o, old)):
 			effect = "leads elsewhere, and is in the group " + strconv.Quote(groupOf(o))
 		default:
 			continue

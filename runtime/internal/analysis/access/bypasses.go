@@ -5,7 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // This file finds the mirrors and host rewrites by which a request may bypass the guards of another route to a backend. A mirror's
@@ -30,7 +32,7 @@ func (c *connection) newMirrors(was, now *ir.Route) []string {
 	if len(mirrors) == 0 || !forwards(was) || !sameRewrite(was, now) {
 		return mirrors
 	}
-	return slices.DeleteFunc(mirrors, membership(slices.Concat(c.base.mirrors(was), c.base.services(was))))
+	return slices.DeleteFunc(mirrors, listutil.Membership(slices.Concat(c.base.mirrors(was), c.base.services(was))))
 }
 
 func forwards(r *ir.Route) bool { return r != nil && r.Forward != nil }
@@ -155,9 +157,9 @@ func (f *forwarder) respells(other *forwarder) bool {
 }
 
 // lacksAccessGuards returns the guards of another route that r lacks, unless that route controls no access.
-func (r servedRoute) lacksAccessGuards(other servedRoute) []Weakening {
+func (r servedRoute) lacksAccessGuards(other servedRoute) []strength.Weakening {
 	lacking := r.lostRestrictions(other)
-	if guards := other.guards(); !isOpen(guards) || slices.ContainsFunc(guards.Features, (*ir.Feature).ControlsAccess) {
+	if guards := other.guards(); !strength.MayAdmitStrangers(guards) || slices.ContainsFunc(guards.Features, (*ir.Feature).ControlsAccess) {
 		lacking = append(lacking, r.lacks(other)...)
 	}
 	return lacking

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -149,7 +150,7 @@ func (c *Closer) idsOf(routes []*ir.Route) map[string]bool {
 	if len(routes) == 0 {
 		return nil
 	}
-	ids, given := map[string]bool{}, membership(routes)
+	ids, given := map[string]bool{}, listutil.Membership(routes)
 	for _, list := range c.added {
 		for _, a := range list {
 			if given(a.route) {

@@ -9,8 +9,10 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/xdswrites"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // connection is a class of connections that both programs handle uniformly.
@@ -22,7 +24,7 @@ type connection struct {
 	serverNames            []string
 	baseChains, nextChains chainIndex
 	// weakenings are those of the filter chain. They apply to all its routes.
-	weakenings []Weakening
+	weakenings []strength.Weakening
 	// newCredentials names the Secrets that accept more than in the baseline.
 	newCredentials []string
 	// changedBackends and sameChainGuards are the results of changedBackends and keepsChainGuards.
@@ -103,18 +105,18 @@ func (c *connection) compareTCP() (Widening, bool) {
 	w.BaselineBackends = c.base.backends(was.TCP.Clusters)
 	// If db.test only falls through to the chain for *.test, that chain is not a new route.
 	sameMatch := slices.Equal(was.Match.ServerNames, now.Match.ServerNames)
-	w.NewRoute = sameMatch && !subset(now.Origins, was.Origins)
+	w.NewRoute = sameMatch && !listutil.Subset(now.Origins, was.Origins)
 	routes := &ir.Route{Origins: c.origins()}
 	w.Kind = Rerouted
-	w.Weakenings = slices.Concat(c.weakenings, c.featureWeakenings(ir.GuardsOf(was, nil), ir.GuardsOf(now, nil), routes))
-	w.Weakenings = appendFound(w.Weakenings, c.patchWeakening(nil, nil))
+	w.Weakenings = slices.Concat(c.weakenings, c.comparison().OfFeatures(ir.GuardsOf(was, nil), ir.GuardsOf(now, nil), routes))
+	w.Weakenings = listutil.AppendFound(w.Weakenings, c.patchWeakening(nil, nil))
 	if owner(was.Origins) == owner(now.Origins) { // as in routeWeakenings
 		w.Weakenings = append(w.Weakenings, c.upstreamWeakenings(was.TCP.Clusters, now.TCP.Clusters, now.Origins)...)
 	}
 	if len(w.Weakenings) > 0 {
 		w.Kind = Weakened
 	}
-	hasNewBackend := !subset(w.Backends, w.BaselineBackends)
+	hasNewBackend := !listutil.Subset(w.Backends, w.BaselineBackends)
 	return w, w.Kind == Weakened || hasNewBackend
 }
 
@@ -157,13 +159,13 @@ func isTLSTerminated(c *ir.FilterChain) bool { return c.HTTP != nil && c.HTTP.TL
 
 // schemeWeakening reports a change of tlsTerminatedPorts on a port whose routes match the scheme, such as a redirect for
 // "X-Forwarded-Proto: http". The solver cannot find those requests, because it gives both sides the same headers.
-func (c *connection) schemeWeakening() *Weakening {
+func (c *connection) schemeWeakening() *strength.Weakening {
 	if isTLSTerminated(c.base.chain) == isTLSTerminated(c.next.chain) {
 		return nil
 	}
 	for r := range ir.AllRoutes([]*ir.RouteConfig{c.base.config}) {
 		if slices.ContainsFunc(r.Match.Headers, func(h ir.ValueMatch) bool { return h.Name == protoField }) {
-			return &Weakening{Guard: TLS, Detail: "tlsTerminatedPorts changes the X-Forwarded-Proto that a route matches", Origins: c.origins()}
+			return &strength.Weakening{Guard: strength.TLS, Detail: "tlsTerminatedPorts changes the X-Forwarded-Proto that a route matches", Origins: c.origins()}
 		}
 	}
 	return nil
@@ -171,13 +173,13 @@ func (c *connection) schemeWeakening() *Weakening {
 
 // forwardedWeakening reports that a client setting no longer replaces or removes a client's header. trustedHops and trustedProxies
 // count only for the guards that read the client's address.
-func (c *connection) forwardedWeakening() *Weakening {
+func (c *connection) forwardedWeakening() *strength.Weakening {
 	if !c.bothHTTP() {
 		return nil
 	}
 	was, now := c.base.chain.HTTP, c.next.chain.HTTP
-	weakening := func(detail string) *Weakening {
-		return &Weakening{Guard: RequestHeaders, Replaced: true, Detail: detail, Origins: c.origins()}
+	weakening := func(detail string) *strength.Weakening {
+		return &strength.Weakening{Guard: strength.RequestHeaders, Replaced: true, Detail: detail, Origins: c.origins()}
 	}
 	if was.ForwardedPort != 0 && now.ForwardedPort == 0 {
 		return weakening("a client's X-Forwarded-Host and X-Forwarded-Port are no longer replaced")

@@ -8,7 +8,9 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // This file decides which widenings `diff --access` reports, and as which kind of change.
@@ -87,13 +89,13 @@ func (d *differ) changesTenant(w *Widening) bool {
 	}
 	now := owners(w.Backends, w.Origins, d.tenant)
 	was := owners(w.BaselineBackends, w.BaselineOrigins, d.tenant)
-	return !subset(now, was)
+	return !listutil.Subset(now, was)
 }
 
 // opensPrivateBackend reports whether a route without authentication reaches a backend that always required it, as when the open
 // route for / changes its Service from web to admin.
 func (d *differ) opensPrivateBackend(w *Widening, services []string) bool {
-	isAnonymous := w.Route != nil && !w.served().guards().Authenticated()
+	isAnonymous := w.Route != nil && !strength.AnyAsksEveryClient(w.served().guards())
 	return isAnonymous && slices.ContainsFunc(services, d.paths.base.requiresAuthentication)
 }
 
@@ -126,7 +128,7 @@ func (d *differ) describeMove(c *Change, w *Widening, services []string) bool {
 		}
 	}
 	// Moving from web-v1 to web-v2 behind a login is routine. On an open route, anyone gets whatever web-v2 serves.
-	if !isOpen(w.served().guards()) {
+	if !strength.MayAdmitStrangers(w.served().guards()) {
 		return false
 	}
 	c.Kind, c.Certain = Exposed, false
@@ -160,8 +162,8 @@ func (d *differ) addGuardedPath(c *Change, w *Widening, services []string) {
 }
 
 // weaken records the guards that are weaker.
-func (c *Change) weaken(guards []Weakening) {
-	onlyReplaced := every(guards, func(x Weakening) bool { return x.Replaced })
+func (c *Change) weaken(guards []strength.Weakening) {
+	onlyReplaced := listutil.Every(guards, func(x strength.Weakening) bool { return x.Replaced })
 	c.Certain = c.Certain && !onlyReplaced
 	c.Guards = guards
 	for _, x := range guards {
@@ -214,7 +216,7 @@ func (w *Widening) wasDenied() bool {
 	}
 	response := w.Baseline.Direct
 	if response.Reason == ir.ReasonInvalidPolicy { // A login without its Secret may be repaired, but not dropped.
-		return isOpen(w.served().guards())
+		return strength.MayAdmitStrangers(w.served().guards())
 	}
 	return response.Status == http.StatusUnauthorized || response.Status == http.StatusForbidden
 }

@@ -41,8 +41,8 @@
 //
 //  1. The steps above: access.go, connection.go, hosts.go, rule.go and routes.go. lookup.go models Envoy's choice of a filter chain
 //     and a virtual host. responses.go is step 4 for a route with a fixed response or a redirect.
-//  2. The meaning of "weaker": guards.go, then features.go, authorization.go, exemptions.go, addresses.go, tls.go,
-//     restrictedpaths.go, policychanges.go, requestheaders.go and patches.go.
+//  2. The meaning of "weaker": the package strength, then guards.go, tls.go, restrictedpaths.go,
+//     policychanges.go, requestheaders.go and patches.go.
 //  3. Closing requests: closing.go and narrow.go. selector.go and area.go find requests to close without a second program.
 //  4. Reports: report.go, describe.go, newroutes.go and spellings.go. For backend paths: rewrite.go, backends.go and
 //     backendpaths.go. For other ways to a backend: bypasses.go and bluegreen.go. removed.go uses the comparison to find what

@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // countsBecause introduces Change.CountsBecause.
@@ -81,7 +83,7 @@ func firstItems[T any](list []T) string { return firstItemsOfStart(list, len(lis
 // firstItemsOfStart is firstItems for the start of a list whose whole length is total.
 func firstItemsOfStart[T any](list []T, total int) string {
 	const most = 5
-	text := joined(list[:min(most, len(list))], func(x T) string { return fmt.Sprint(x) })
+	text := listutil.Joined(list[:min(most, len(list))], func(x T) string { return fmt.Sprint(x) })
 	if total > most {
 		text += fmt.Sprintf(" and %d more", total-most)
 	}
@@ -167,7 +169,7 @@ func DescribePaths(newRoutes []Change) (lines []string) {
 }
 
 func (c Change) weakened() string {
-	return joined(c.Guards, func(w Weakening) string { return w.Detail })
+	return listutil.Joined(c.Guards, func(w strength.Weakening) string { return w.Detail })
 }
 
 func (c Change) causeLines() (lines []string) {
@@ -245,7 +247,7 @@ func (r Report) Markdown() string {
 			c.Message += "; " + countsBecause + " " + c.CountsBecause
 		}
 		fmt.Fprintf(&b, "| %s |", c.heading)
-		for _, cell := range []string{c.example(), c.Message, joined(c.Edits, Edit.String), c.servedBy(), c.remainingGuards()} {
+		for _, cell := range []string{c.example(), c.Message, listutil.Joined(c.Edits, Edit.String), c.servedBy(), c.remainingGuards()} {
 			fmt.Fprintf(&b, " %s |", escapeCell.Replace(asCode(cell)))
 		}
 		b.WriteByte('\n')

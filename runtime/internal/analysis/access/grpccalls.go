@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -24,7 +25,7 @@ func (t *ruleTable) takesGRPCBefore(position int, served *rule) bool {
 	}
 	return slices.ContainsFunc(t.forPath(served.host, "/"), func(i int) bool {
 		earlier := t.rules[i]
-		return i < position && earlier.total && slices.Contains(earlier.conditions, isGRPC) && every(earlier.conditions, isMet)
+		return i < position && earlier.total && slices.Contains(earlier.conditions, isGRPC) && listutil.Every(earlier.conditions, isMet)
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -115,7 +116,7 @@ func (c *Comparer) compareHosts(out []Widening, conn *connection) []Widening {
 			continue
 		}
 		// If all its hosts share one virtual host in the baseline too, one widening stands for all of them.
-		uniform := every(pairs, func(p domainPair) bool { return m.base.hosts[p.base] == m.base.hosts[pairs[0].base] })
+		uniform := listutil.Every(pairs, func(p domainPair) bool { return m.base.hosts[p.base] == m.base.hosts[pairs[0].base] })
 		reported := map[*candidate]bool{}
 		for _, p := range pairs {
 			conn := conn.onHosts(m.base.hosts[p.base], now)
@@ -270,7 +271,7 @@ func requiresOtherHost(c condition, domains []condition) bool {
 	if c.field != hostField || c.invert {
 		return false
 	}
-	return !every(domains, func(d condition) bool { return mayOverlap(c.literalPrefix(), d.literalPrefix()) })
+	return !listutil.Every(domains, func(d condition) bool { return mayOverlap(c.literalPrefix(), d.literalPrefix()) })
 }
 
 // intercepted returns the conditions of a domain or route that takes the request before the candidate on either side, or nil.

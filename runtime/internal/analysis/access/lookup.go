@@ -40,19 +40,10 @@ func (s side) cluster(name string) *ir.Cluster {
 // noCluster replaces a missing cluster. It is read-only.
 var noCluster ir.Cluster
 
-// target identifies the backend of a cluster, whatever its other settings are.
-func (s side) target(cluster string) string {
-	c, _ := s.cluster(cluster).SplitStandby()
-	if c.Host != "" {
-		return net.JoinHostPort(c.Host, strconv.Itoa(int(c.Port)))
-	}
-	return cmp.Or(c.EndpointSet, cluster)
-}
-
 func (s side) backends(clusters []ir.WeightedCluster) []Backend {
 	out := make([]Backend, len(clusters))
 	for i, c := range clusters {
-		out[i] = Backend{Target: s.target(c.Cluster), Namespace: s.cluster(c.Cluster).Namespace}
+		out[i] = Backend{Target: s.program.Target(c.Cluster), Namespace: s.cluster(c.Cluster).Namespace}
 		for _, target := range s.furtherTargets(c.Cluster) {
 			out = append(out, Backend{Target: target})
 		}
@@ -89,12 +80,6 @@ func (s side) secret(name string) *ir.Secret {
 	return cmp.Or(ir.Find(s.program.Secrets, name), &ir.Secret{})
 }
 
-// trust identifies the content of a validation context.
-func (s side) trust(secret string) [3]string {
-	x := s.secret(secret)
-	return [3]string{string(x.CA), string(x.CRL), x.CAFile}
-}
-
 // strippedPort returns the port that the connection manager removes from the host before routing.
 func (s side) strippedPort() string {
 	if settings(s.chain).StripMatchingHostPort {
@@ -109,17 +94,6 @@ func settings(c *ir.FilterChain) ir.HTTPSettings {
 		return ir.HTTPSettings{}
 	}
 	return *c.HTTP.Settings
-}
-
-func filter(c *ir.FilterChain, name string) ir.Filter {
-	if c.HTTP != nil {
-		for _, f := range c.HTTP.Filters {
-			if f.Name == name {
-				return *f
-			}
-		}
-	}
-	return ir.Filter{}
 }
 
 // counterpart returns the listener of p that accepts the connections of l, or nil.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -13,7 +14,7 @@ import (
 // narrowed returns a match for the requests of m that also meet the conditions, of which the first is on the path. Where that cannot
 // be expressed, or coarse forbids new regular expressions, it matches more requests of m, never fewer.
 func narrowed(m ir.Match, further []condition, coarse bool) ir.Match {
-	isOwn := membership(conditions(&m, ""))
+	isOwn := listutil.Membership(conditions(&m, ""))
 	m.Headers, m.Query = slices.Clip(m.Headers), slices.Clip(m.Query) // The open route shares these lists.
 	for i, c := range further {
 		bare := c

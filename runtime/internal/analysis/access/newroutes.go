@@ -8,7 +8,9 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/hostnames"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // hostIsNew is the usual Change.CountsBecause.
@@ -97,7 +99,7 @@ func (d *differ) stricterPeer(w *Widening, s side, table *ruleTable) string {
 		}
 		other := servedRoute{s, peer}
 		if lacking := slices.Concat(w.served().lacks(other), w.served().lostRestrictions(other)); len(lacking) > 0 {
-			return "its guards are weaker than those of " + names(peer.Origins) + " on the same host: " + joined(lacking, func(x Weakening) string { return x.Detail })
+			return "its guards are weaker than those of " + names(peer.Origins) + " on the same host: " + listutil.Joined(lacking, func(x strength.Weakening) string { return x.Detail })
 		}
 	}
 	return ""

@@ -9,8 +9,10 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/xdswrites"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // This file compares the patches of the phase xds. Package xdswrites defines a patch, its owner, and when it is harmless or
@@ -182,7 +184,7 @@ func onlyUnlisted(patches []*xdswrites.Patch) []*xdswrites.Patch {
 func (s side) mayServeByPatch(r *ir.Route) bool { return len(s.guardingPatches(r)) > 0 }
 
 // patchWeakening compares the patches on the ways of two routes. Both are nil for a TCP chain.
-func (c *connection) patchWeakening(was, now *ir.Route) *Weakening {
+func (c *connection) patchWeakening(was, now *ir.Route) *strength.Weakening {
 	if !c.hasPatches() {
 		return nil
 	}
@@ -204,7 +206,7 @@ func (c *connection) patchWeakening(was, now *ir.Route) *Weakening {
 	if now != nil {
 		origins = originsOf(was, now)
 	}
-	return &Weakening{Guard: Patch, Replaced: true, Origins: origins, Detail: fmt.Sprintf("translator %s patches %s differently", patch.Module, patch.Field())}
+	return &strength.Weakening{Guard: strength.Patch, Replaced: true, Origins: origins, Detail: fmt.Sprintf("translator %s patches %s differently", patch.Module, patch.Field())}
 }
 
 // patchBetweenRoutes compares a route with a peer that gets other requests, such as a new /search with /admin. Two routes usually
@@ -228,7 +230,7 @@ func (c *connection) patchBetweenRoutes(peer, route *ir.Route) *xdswrites.Patch 
 // backendPatchDifference returns a patch of a backend on one side that no backend on the other side is patched like.
 func (c *connection) backendPatchDifference(was, now *ir.Route) *xdswrites.Patch {
 	// A new rule for /api takes requests from the backend of /. That backend's load balancing or TLS has rejected none of them.
-	isOtherRule := now != nil && matchID(&was.Match) != matchID(&now.Match) && !subset(c.next.services(now), c.base.services(was))
+	isOtherRule := now != nil && matchID(&was.Match) != matchID(&now.Match) && !listutil.Subset(c.next.services(now), c.base.services(was))
 	patchesOf := func(s side, r *ir.Route) (lists [][]*xdswrites.Patch) {
 		for _, cluster := range xdswrites.Backends(s.chain, r) {
 			patches := s.patches.OnClusters(cluster)
@@ -277,7 +279,7 @@ func (c *connection) comparePatchedResponse(was *rule, now *ir.Route) (Widening,
 	}
 	for _, old := range was.routes {
 		if weakening := c.patchWeakening(old, now); weakening != nil {
-			return Widening{Kind: Weakened, Weakenings: []Weakening{*weakening}, Route: now, Origins: now.Origins, Baseline: old, BaselineOrigins: old.Origins}, true
+			return Widening{Kind: Weakened, Weakenings: []strength.Weakening{*weakening}, Route: now, Origins: now.Origins, Baseline: old, BaselineOrigins: old.Origins}, true
 		}
 	}
 	return Widening{}, false

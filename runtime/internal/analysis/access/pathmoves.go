@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -40,7 +41,7 @@ func (m *pathMoves) includes(r *rule, route *ir.Route) bool {
 	}
 	return slices.ContainsFunc(m.byObject[object], func(other droppedRule) bool {
 		// A baseline that also requires a further header or guard is a restriction too.
-		return subset(other.conditions[1:], r.conditions[1:]) && other.isOutside() && !m.isWeaker(other.route, route)
+		return listutil.Subset(other.conditions[1:], r.conditions[1:]) && other.isOutside() && !m.isWeaker(other.route, route)
 	})
 }
 

@@ -5,31 +5,33 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // The weakenings that only Comparer.PolicyChanges reports.
 const (
 	// MissingChange means that the route lacks the baseline's rewrite, or one of its changes of request headers.
-	MissingChange Guard = "missingChange"
+	MissingChange strength.Guard = "missingChange"
 	// RemovedChange means that the route has a rewrite, or writes a request header, and the baseline does not.
-	RemovedChange Guard = "removedChange"
+	RemovedChange strength.Guard = "removedChange"
 )
 
 // policyChanges compares the requests that two versions of a route with RoutePolicies send to the backend. A rewrite can confine
 // clients to one directory, and a header change can overwrite a header that the backend trusts.
-func policyChanges(was, now *ir.Route) []Weakening {
+func policyChanges(was, now *ir.Route) []strength.Weakening {
 	if len(was.Policies)+len(now.Policies) == 0 {
 		return nil
 	}
-	found := func(guard Guard, detail string) []Weakening {
-		return []Weakening{{Guard: guard, Detail: detail, Origins: slices.Concat(was.Policies, now.Policies)}}
+	found := func(guard strength.Guard, detail string) []strength.Weakening {
+		return []strength.Weakening{{Guard: guard, Detail: detail, Origins: slices.Concat(was.Policies, now.Policies)}}
 	}
 	rewriteDiffers := !reflect.DeepEqual(was.Forward.RegexRewrite, now.Forward.RegexRewrite)
 	wanted, served := was.RequestHeaders, now.RequestHeaders
 	lacksRewrite := rewriteDiffers && was.Forward.RegexRewrite != nil
-	lacksHeaderChange := !subset(wanted.Add, served.Add) || !subset(wanted.Remove, served.Remove)
-	writesFurtherHeader := !subset(served.Add, wanted.Add)
+	lacksHeaderChange := !listutil.Subset(wanted.Add, served.Add) || !listutil.Subset(wanted.Remove, served.Remove)
+	writesFurtherHeader := !listutil.Subset(served.Add, wanted.Add)
 	switch {
 	case lacksRewrite:
 		// GET /secrets should reach the backend as /public/secrets.
@@ -45,7 +47,7 @@ func policyChanges(was, now *ir.Route) []Weakening {
 }
 
 // secretHeaderWeakening reports the headers from Secrets that only now sends. Every admitted client then acts with that credential.
-func secretHeaderWeakening(was, now *ir.Route) *Weakening {
+func secretHeaderWeakening(was, now *ir.Route) *strength.Weakening {
 	var added []string
 	for _, h := range now.RequestHeaders.Add {
 		if h.FromSecret() && !slices.Contains(was.RequestHeaders.Add, h) {
@@ -55,6 +57,6 @@ func secretHeaderWeakening(was, now *ir.Route) *Weakening {
 	if len(added) == 0 {
 		return nil
 	}
-	return &Weakening{Guard: RequestHeaders, Replaced: true, Origins: slices.Concat(now.Policies, now.Origins),
+	return &strength.Weakening{Guard: strength.RequestHeaders, Replaced: true, Origins: slices.Concat(now.Policies, now.Origins),
 		Detail: "the requests of all allowed clients get the header " + strings.Join(added, ", ")}
 }

@@ -6,9 +6,11 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/hostnames"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // Report lists how access widens from one result to another.
@@ -31,9 +33,9 @@ type Change struct {
 	// Request is an example; it is nil for a change outside the IR.
 	Request *simulator.Request `json:"request,omitempty"`
 	// Protocol is "TCP", "TLS" or "UDP" if the route forwards whole connections. Only the port and SNI of Request matter then.
-	Protocol string      `json:"protocol,omitempty"`
-	Message  string      `json:"message"`
-	Guards   []Weakening `json:"guards,omitempty"`
+	Protocol string               `json:"protocol,omitempty"`
+	Message  string               `json:"message"`
+	Guards   []strength.Weakening `json:"guards,omitempty"`
 	// Route holds the objects that serve the request now, and Responsible those whose change caused it.
 	Route       []snapshot.Ref `json:"route,omitempty"`
 	Responsible []snapshot.Ref `json:"responsible"`
@@ -228,7 +230,7 @@ func redirectsToHTTPS(r *ir.Route) bool {
 }
 
 func targets(backends []Backend) string {
-	return joined(backends, func(b Backend) string { return strings.TrimPrefix(b.Target, ir.ServiceSetPrefix) })
+	return listutil.Joined(backends, func(b Backend) string { return strings.TrimPrefix(b.Target, ir.ServiceSetPrefix) })
 }
 
-func names(refs []snapshot.Ref) string { return joined(refs, snapshot.Ref.String) }
+func names(refs []snapshot.Ref) string { return listutil.Joined(refs, snapshot.Ref.String) }

@@ -4,7 +4,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // This file finds the request headers whose value a client can newly choose. That widens access if the backend trusts one of them.
@@ -15,7 +17,7 @@ var nginxProxyHeaders = []string{
 }
 
 // requestHeaderWeakening reports the request headers that was removes or overwrites, and that now passes on from the client.
-func (c *connection) requestHeaderWeakening(was, now *ir.Route) *Weakening {
+func (c *connection) requestHeaderWeakening(was, now *ir.Route) *strength.Weakening {
 	if !c.detailed || was.Forward == nil || now.Forward == nil {
 		return nil
 	}
@@ -37,7 +39,7 @@ func (c *connection) requestHeaderWeakening(was, now *ir.Route) *Weakening {
 			origins = append(origins, f.Origins...)
 		}
 	}
-	return &Weakening{Guard: RequestHeaders, Replaced: true, Origins: origins,
+	return &strength.Weakening{Guard: strength.RequestHeaders, Replaced: true, Origins: origins,
 		Detail: "the route no longer removes or overwrites the client's request header " + strings.Join(slices.Compact(lost), ", ")}
 }
 
@@ -59,7 +61,7 @@ func (c *connection) droppedBefore(was, now *ir.Route, backend ir.WeightedCluste
 		}
 	}
 	return slices.DeleteFunc(names, func(name string) bool {
-		return !every(predecessors, func(old ir.WeightedCluster) bool { return c.base.dropsClientValue(was, old, name) })
+		return !listutil.Every(predecessors, func(old ir.WeightedCluster) bool { return c.base.dropsClientValue(was, old, name) })
 	})
 }
 

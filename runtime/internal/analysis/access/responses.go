@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // This file compares the routes that serve the fixed response of a RoutePolicy. Its author wrote it for the clients that pass the
@@ -54,8 +55,8 @@ func (c *connection) compareResponse(base *ruleTable, was *rule, now *ir.Route) 
 	}
 	w.BaselineOrigins = w.Baseline.Origins
 	guards := ir.GuardsOf(c.next.chain, now)
-	w.Authenticated = guards.Authenticated() || requiresCertificate(guards)
-	return w, allowsSomeClient(guards)
+	w.Authenticated = strength.AnyAsksEveryClient(guards) || requiresCertificate(guards)
+	return w, strength.AllowsSomeClient(guards)
 }
 
 // withholds reports whether the baseline route keeps the response of now from all its clients.
@@ -132,17 +133,17 @@ func (c *connection) compareRedirect(base *ruleTable, was *rule, now *ir.Route) 
 	}
 	w := Widening{Kind: Weakened, Route: now, Origins: now.Origins}
 	for _, old := range predecessors {
-		w.Weakenings = slices.DeleteFunc(slices.Clone(c.guardWeakenings(old, now)), Weakening.concernsOnlyBackends)
+		w.Weakenings = slices.DeleteFunc(slices.Clone(c.guardWeakenings(old, now)), concernsOnlyBackends)
 		if len(w.Weakenings) == 0 {
 			return w, false
 		}
 		w.Baseline = old
 		w.BaselineOrigins = old.Origins
 	}
-	return w, w.Baseline != nil && allowsSomeClient(ir.GuardsOf(c.next.chain, now))
+	return w, w.Baseline != nil && strength.AllowsSomeClient(ir.GuardsOf(c.next.chain, now))
 }
 
 // concernsOnlyBackends reports whether the weakening shows a redirect to no further client.
-func (w Weakening) concernsOnlyBackends() bool {
-	return w.admitsSameClients() || w.Guard == RequestHeaders || w.Guard == RateLimit || w.Guard == Patch
+func concernsOnlyBackends(w strength.Weakening) bool {
+	return admitsSameClients(w) || w.Guard == strength.RequestHeaders || w.Guard == strength.RateLimit || w.Guard == strength.Patch
 }

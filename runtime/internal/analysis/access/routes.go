@@ -5,7 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // This file pairs the routes of two virtual hosts, and decides which pairs could widen access.
@@ -46,7 +48,7 @@ func (c *Comparer) tables(conn *connection, was, now *ir.VirtualHost) *tablePair
 		baseChain: conn.base.chain, nextChain: conn.next.chain, base: was, next: now,
 		weakenings:     len(conn.weakenings),
 		newCredentials: strings.Join(conn.newCredentials, " "),
-		otherAddress:   conn.clientAddressDiffers(),
+		otherAddress:   conn.comparison().ClientAddressDiffers(),
 		detailed:       c.detailed,
 		patches:        c.patches.keyOn(conn),
 	}
@@ -150,7 +152,7 @@ func (c *connection) compareRules(s *solver, was []*rule, now *ruleTable, positi
 					t.candidates = append(t.candidates, &candidate{Widening: w, base: b, next: n})
 				}
 				for _, w := range c.compareRestrictions(base[b], route) {
-					t.candidates = append(t.candidates, &candidate{Widening: w, base: b, next: n, prefix: w.Weakenings[0].prefix})
+					t.candidates = append(t.candidates, &candidate{Widening: w, base: b, next: n, prefix: w.Weakenings[0].Prefix})
 				}
 			}
 			if isNew {
@@ -214,7 +216,7 @@ func (c *connection) compareRoute(was *rule, now *ir.Route) (Widening, bool) {
 	// The requests are exposed unless a branch of the baseline forwards them.
 	w := Widening{Kind: Exposed, Route: now, Origins: now.Origins}
 	if was.normalization != nil {
-		w.Kind, w.Weakenings = Weakened, []Weakening{*was.normalization}
+		w.Kind, w.Weakenings = Weakened, []strength.Weakening{*was.normalization}
 	}
 	for _, branch := range was.routes {
 		if branch.Forward == nil {
@@ -243,8 +245,8 @@ func (c *connection) compareRoute(was *rule, now *ir.Route) (Widening, bool) {
 		w.KeepsGuards = w.Kind == Exposed && !protectsByResponding(w.Baseline) && len(c.guardWeakenings(w.Baseline, now)) == 0
 	}
 	guards := ir.GuardsOf(c.next.chain, now)
-	w.Authenticated = guards.Authenticated() || requiresCertificate(guards)
-	return w, allowsSomeClient(guards)
+	w.Authenticated = strength.AnyAsksEveryClient(guards) || requiresCertificate(guards)
+	return w, strength.AllowsSomeClient(guards)
 }
 
 // protectsByResponding reports whether a route that does not forward is meant to keep its requests from a backend.
@@ -266,9 +268,9 @@ func (c *connection) keepsDestination(was, now *ir.Route) bool {
 		return false
 	}
 	// For Diff, a cluster can keep its name while its Service leads elsewhere.
-	sameClusters := !c.detailed && every(now.Forward.Clusters, func(x ir.WeightedCluster) bool { return hasCluster(was.Forward.Clusters, x.Cluster) })
+	sameClusters := !c.detailed && listutil.Every(now.Forward.Clusters, func(x ir.WeightedCluster) bool { return hasCluster(was.Forward.Clusters, x.Cluster) })
 	// Two clusters with different settings can have the same backend.
-	return sameClusters || subset(c.next.backends(now.Forward.Clusters), c.base.backends(was.Forward.Clusters))
+	return sameClusters || listutil.Subset(c.next.backends(now.Forward.Clusters), c.base.backends(was.Forward.Clusters))
 }
 
 // lostNormalization returns rules for the paths that only the baseline rewrites or rejects before routing. Without that step
@@ -278,7 +280,7 @@ func (c *connection) lostNormalization() (out []*rule) {
 	add := func(lost bool, detail string, m ir.Match) {
 		if lost {
 			r := newRule(new(m), "")
-			r.normalization = &Weakening{Guard: PathNormalization, Detail: detail, Origins: slices.Concat(was.Origins, now.Origins)}
+			r.normalization = &strength.Weakening{Guard: strength.PathNormalization, Detail: detail, Origins: slices.Concat(was.Origins, now.Origins)}
 			out = append(out, r)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -151,7 +152,7 @@ func (s *solver) refine(r request, constraints []constraint, intercept func(requ
 	if s.branches > maxBranches || s.isStopped() {
 		return r, undecided
 	}
-	best, required := impossible, membership(constraints)
+	best, required := impossible, listutil.Membership(constraints)
 	for _, c := range blocker {
 		if required(constraint{c, true}) {
 			continue
@@ -266,7 +267,7 @@ func simpleValues(field string, constraints []constraint) []string {
 
 // allowsOneValue reports whether an exact match leaves no other value to try.
 func allowsOneValue(constraints []constraint) bool {
-	allIgnoreCase := every(constraints, func(c constraint) bool { return c.fold })
+	allIgnoreCase := listutil.Every(constraints, func(c constraint) bool { return c.fold })
 	return slices.ContainsFunc(constraints, func(c constraint) bool {
 		requiresValue := c.kind == ir.ValueExact && c.want && !c.invert
 		// GET /ADMIN meets a case-insensitive /admin, and still passes by an earlier, case-sensitive /admin.
@@ -298,7 +299,7 @@ func (s *solver) constructLazily(field string, constraints []constraint) constru
 
 func (s *solver) fits(constraints []constraint) func(value string, present bool) bool {
 	return func(value string, present bool) bool {
-		return every(constraints, func(c constraint) bool { return s.holds(c.condition, value, present) == c.want })
+		return listutil.Every(constraints, func(c constraint) bool { return s.holds(c.condition, value, present) == c.want })
 	}
 }
 

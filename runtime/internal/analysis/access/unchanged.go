@@ -35,10 +35,10 @@ func (c *connection) keepsChainGuards() bool {
 		return false
 	}
 	// Equal chains can refer to clusters and Secrets with other content, and belong to listeners with other settings.
-	auth, _ := filter(c.base.chain, ir.FilterExtAuthz).Config.(*ir.ExtAuthz)
-	sameAuthService := auth == nil || c.sameAuthService(auth, auth)
+	auth, _ := c.base.chain.Filter(ir.FilterExtAuthz).Config.(*ir.ExtAuthz)
+	sameAuthService := auth == nil || c.comparison().SameAuthService(auth, auth)
 	sameSecrets := len(c.weakenings) == 0 && len(c.newCredentials) == 0
-	sameListener := !c.clientAddressDiffers() && c.base.strippedPort() == c.next.strippedPort()
+	sameListener := !c.comparison().ClientAddressDiffers() && c.base.strippedPort() == c.next.strippedPort()
 	return sameAuthService && sameSecrets && sameListener
 }
 

@@ -6,19 +6,20 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // setGuards sets Access, Guards and Addresses. A guard appears only by its kind, because its description can have claim values.
 func (r *Route) setGuards(g ir.Guards) {
 	r.Access = public
 	if g.TLS.VerifiesClients() {
-		r.addLogin("clientCertificate", login{})
+		r.addLogin("clientCertificate", strength.Exemptions{}, nil)
 	}
 	if g.Addresses != nil {
 		r.addFeature(&ir.Feature{Addresses: g.Addresses})
 	}
 	if g.Auth != nil {
-		r.addLogin("authService", login{failsOpen: g.Auth.FailureModeAllow})
+		r.addLogin("authService", strength.Exemptions{DuringOutage: g.Auth.FailureModeAllow}, nil)
 	}
 	for _, f := range g.Features {
 		r.addFeature(f)
@@ -37,7 +38,7 @@ func (r *Route) addFeature(f *ir.Feature) {
 	}
 	switch traits.Guard {
 	case ir.GuardAuthentication:
-		r.addLogin(kind, login{failsOpen: traits.FailOpen, isOptional: traits.Anonymous, skipFrom: f.SkipFrom})
+		r.addLogin(kind, strength.ExemptionsOf(f), f.SkipFrom)
 		r.addRanges("no "+kind+" for", f.SkipFrom)
 		return
 	case ir.GuardPaths:
@@ -64,21 +65,14 @@ func (r *Route) addGuardAs(name, inTable string) {
 	}
 }
 
-// login has the ways in which a client without credentials can pass an authentication.
-type login struct {
-	failsOpen, isOptional bool
-	skipFrom              []ir.AddressRange
-}
-
-func (r *Route) addLogin(name string, l login) {
-	coversAllAddresses := func(each ir.AddressRange) bool { return each.CIDR().Bits() == 0 }
+func (r *Route) addLogin(name string, exempt strength.Exemptions, skipFrom []ir.AddressRange) {
 	switch {
-	case l.failsOpen:
+	case exempt.DuringOutage:
 		r.addGuard(name + " (fails open)")
-	case l.isOptional, slices.ContainsFunc(l.skipFrom, coversAllAddresses):
+	case exempt.Everyone:
 		r.addGuard(name + " (optional)")
-	case len(l.skipFrom) > 0:
-		r.addGuardAs(name+" (optional)", name+" (except "+abridge(l.skipFrom)+")")
+	case exempt.Listed:
+		r.addGuardAs(name+" (optional)", name+" (except "+abridge(skipFrom)+")")
 		r.asksOthers = true
 	default:
 		r.Access = authenticated

@@ -3,6 +3,7 @@ package matchtext
 import (
 	"slices"
 
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -10,7 +11,7 @@ import (
 const HiddenValue = "(hidden)"
 
 // Mask replaces such a value in diagnostics and access changes, as in snapshot.RedactURLs.
-const Mask = "xxxxx"
+const Mask = snapshot.Mask
 
 // IsPublicHeader reports whether the value of a request header is never a credential.
 func IsPublicHeader(name string) bool {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // This file compares two descriptions.
@@ -230,30 +231,23 @@ func (d difference) lowersLimit() bool {
 	return amountOf(d.now) < amountOf(d.old)
 }
 
-// coversAll reports whether each item is an address range within one of the list, as 10.1.0.0/16 is within 10.0.0.0/8.
+// coversAll reports whether each item is an address range within those of the list, as 10.1.0.0/16 is within 10.0.0.0/8.
 func coversAll(list, items []string) bool {
 	if slices.Contains(list, "*") { // as in CORS
 		return true
 	}
-	var ranges []netip.Prefix
-	for _, item := range list {
-		ranges = append(ranges, addressRange(item))
-	}
-	for _, item := range items {
-		narrow := addressRange(item)
-		covers := func(wide netip.Prefix) bool { return wide.Bits() <= narrow.Bits() && wide.Contains(narrow.Addr()) }
-		if !slices.ContainsFunc(ranges, covers) {
-			return false
-		}
-	}
-	return true
+	narrow := addressRanges(items)
+	return len(narrow) == len(items) && strength.Contains(addressRanges(list), narrow)
 }
 
-// addressRange parses a CIDR range or a single address. For other text, it returns a range that has no address.
-func addressRange(text string) netip.Prefix {
-	if address, err := netip.ParseAddr(text); err == nil {
-		return netip.PrefixFrom(address, address.BitLen())
+// addressRanges returns the CIDR ranges and single addresses among the texts.
+func addressRanges(texts []string) (ranges []ir.AddressRange) {
+	for _, text := range texts {
+		if address, err := netip.ParseAddr(text); err == nil {
+			ranges = append(ranges, ir.AddressRange{Prefix: text, Bits: uint32(address.BitLen())})
+		} else if prefix, err := netip.ParsePrefix(text); err == nil {
+			ranges = append(ranges, ir.AddressRange{Prefix: prefix.Addr().String(), Bits: uint32(prefix.Bits())})
+		}
 	}
-	prefix, _ := netip.ParsePrefix(text) // the zero value after an error
-	return prefix
+	return ranges
 }

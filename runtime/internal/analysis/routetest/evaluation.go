@@ -7,6 +7,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // This file predicts the requests that could have written a line of an access log.
@@ -98,8 +99,7 @@ func (c *candidate) rejectByNewLogin(old *candidate) {
 	}
 	for _, f := range c.features() {
 		kind, _ := f.Config()
-		isRequired := f.Traits().Guard == ir.GuardAuthentication && !f.Traits().Anonymous && f.SkipFrom == nil
-		if hadKind[kind] || !isRequired {
+		if hadKind[kind] || !strength.AsksEveryClient(f) {
 			continue
 		}
 		for _, s := range c.shares {

@@ -21,6 +21,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/frontend/routepolicy"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // secondTeam is served next to each example, with the route API that the example has a listener for.
@@ -206,11 +207,11 @@ func (d deviation) settingConcernsRequest() bool {
 		return true
 	case isUnknown:
 		mayNeedCertificate := chain.TLS != nil && d.object.Name != "chancery-defaults"
-		return mayNeedCertificate || route.DependsOnAddress(chain)
+		return mayNeedCertificate || strength.DependsOnAddress(chain, route)
 	case d.isIn(`clientValidation`):
 		return chain.TLS != nil && chain.TLS.RequireClientCertificate
 	}
-	return d.isIn(`trusted|proxyProtocol|clientAddressHeader`) && route.DependsOnAddress(chain)
+	return d.isIn(`trusted|proxyProtocol|clientAddressHeader`) && strength.DependsOnAddress(chain, route)
 }
 
 // keepsGuarantees reports whether the request is stopped by an object that concerns it, and that has no usable previous version.

@@ -12,6 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 const (
@@ -101,7 +102,7 @@ func statusAfterGuards(r *ir.Route, target string) int {
 	switch {
 	case slices.ContainsFunc(r.Features, rejects):
 		return 403
-	case slices.ContainsFunc(r.Features, (*ir.Feature).AlwaysAuthenticates):
+	case slices.ContainsFunc(r.Features, strength.AsksEveryClient):
 		return 401
 	}
 	return 200

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 func TestAccessDiffSeesRouteGuards(t *testing.T) {
@@ -27,18 +28,18 @@ func TestAccessDiffSeesRouteGuards(t *testing.T) {
 	with := func(field string) manifests { return base.with("p", policyOn("p", allAdmins, "retry: {}", field)) }
 	for _, c := range []struct {
 		strict, loose string
-		guard         access.Guard
+		guard         strength.Guard
 		certain       bool
 	}{
-		{officeOnly, "", access.IPRules, true},
-		{officeOnly, "ipAllow: [192.0.0.0/16]", access.IPRules, true},
-		{officeOnly + "\n  ipDeny: [192.0.2.7]", officeOnly, access.IPRules, true},
-		{withKey + "\n  " + admins, admins, access.Authentication, true},
-		{admins, anyToken, access.Authentication, false},
-		{fmt.Sprintf(external, ", timeout: 1s", ""), fmt.Sprintf(external, "", ", failOpen: true"), access.Authentication, true},
-		{fmt.Sprintf(external, "", ", require200: true, statusOnError: 503"), fmt.Sprintf(external, "", ""), access.Authentication, false},
-		{limit + "5}", limit + "6}", access.RateLimit, true},
-		{limit + "5}", limit + "5, perHeader: x-id}", access.RateLimit, true},
+		{officeOnly, "", strength.IPRules, true},
+		{officeOnly, "ipAllow: [192.0.0.0/16]", strength.IPRules, true},
+		{officeOnly + "\n  ipDeny: [192.0.2.7]", officeOnly, strength.IPRules, true},
+		{withKey + "\n  " + admins, admins, strength.Authentication, true},
+		{admins, anyToken, strength.Authentication, false},
+		{fmt.Sprintf(external, ", timeout: 1s", ""), fmt.Sprintf(external, "", ", failOpen: true"), strength.Authentication, true},
+		{fmt.Sprintf(external, "", ", require200: true, statusOnError: 503"), fmt.Sprintf(external, "", ""), strength.Authentication, false},
+		{limit + "5}", limit + "6}", strength.RateLimit, true},
+		{limit + "5}", limit + "5, perHeader: x-id}", strength.RateLimit, true},
 	} {
 		if report := diff(with(c.loose), with(c.strict)); report.Widens {
 			t.Errorf("%q to %q:\n%s", c.loose, c.strict, report.Text())

@@ -9,6 +9,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/translators/frontend/ingress"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 const trustProxyHelp = "set trustedProxies: [10.0.0.0/24] with the proxy's addresses, or proxyProtocol: true, in client.yaml of the ConfigMap chancery-defaults " +
@@ -31,16 +32,16 @@ func (s *Stage) CloseBehindProxy(p *ir.Program) (*ir.Program, []snapshot.Diagnos
 	expectsProxy := slices.ContainsFunc(s.records, func(r *record) bool { return r.proxySetting != "" })
 	lacksProxy := func(l *ir.Listener, c *ir.FilterChain) bool { return expectsProxy && !l.TrustsProxy(c.HTTP) }
 	var diagnostics []snapshot.Diagnostic
-	mustClose := func(_ *ir.VirtualHost, r *ir.Route) bool {
+	mustClose := func(chain *ir.FilterChain, _ *ir.VirtualHost, r *ir.Route) bool {
 		i, found := s.find(cmp.Or(r.Origins...))
-		if !found || s.records[i].proxySetting == "" {
+		if !found || s.records[i].proxySetting == "" || !strength.DependsOnAddress(chain, r) {
 			return false
 		}
 		message := s.records[i].proxySetting + " means that a proxy is in front, but a listener trusts none; its routes with address guards return 503"
 		diagnostics = append(diagnostics, s.records[i].source.About(snapshot.Error, CodeUntrustedProxy, "", message, trustProxyHelp))
 		return true
 	}
-	p = s.proxied.CloseAddressGuards(p, lacksProxy, mustClose)
+	p = s.proxied.CloseOnChains(p, lacksProxy, mustClose)
 	return p, snapshot.SortDiagnostics(diagnostics)
 }
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
-	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // apply sends a document through both webhooks, and stores it if they admit it. The gateway gets the errors of decoding too.
@@ -49,7 +49,7 @@ func (c *cluster) isPublic(port uint32) bool {
 		c.t.Fatal(err)
 	}
 	route := simulator.Simulate(r.Effective(), simulator.Request{Method: "POST", Scheme: "http", Host: "shop.test", Path: "/admin/x", Port: port}).Outcomes[0].Matched
-	return route != nil && route.Forward != nil && !slices.ContainsFunc(route.Features, (*ir.Feature).RejectsStrangers)
+	return route != nil && route.Forward != nil && !slices.ContainsFunc(route.Features, strength.CertainlyRejectsStrangers)
 }
 
 // yamlWord matches each field name and each value of a YAML flow mapping without quotes.

@@ -7,6 +7,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // keepsGuards reports whether every served route keeps its guards with the objects in put. A route's SecurityPolicy replaces that
@@ -27,7 +28,7 @@ func keepsGuards(base, edited *translators.Result, put []*snapshot.Object) bool 
 // losesGuard reports whether a route that base serves, or will serve once it has a backend, has a weaker guard after than before.
 func losesGuard(base *translators.Result, before, after *ir.Program) bool {
 	// A login often comes with a CORS policy, which admits no client that a guard rejects.
-	isGuard := func(w access.Weakening) bool { return w.Guard != access.CORS }
+	isGuard := func(w strength.Weakening) bool { return w.Guard != strength.CORS }
 	isServed := func(o ir.Origin) bool { return access.Serving(base, o) > 0 || awaitsBackend(base.Program, o) }
 	return slices.ContainsFunc(new(access.Comparer).Compare(before, after), func(w access.Widening) bool {
 		return slices.ContainsFunc(w.Weakenings, isGuard) && slices.ContainsFunc(w.BaselineOrigins, isServed)

@@ -6,6 +6,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/internal/irname"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // This file decides which routes a guard annotation closes. The front ends attach a closed policy for each such annotation.
@@ -28,23 +29,13 @@ func (l layer) closesRoute(r *ir.Route, layers []layer) bool {
 			return false
 		}
 	}
-	replaces := func(f *ir.Feature) bool { return isAsStrong(f, l.Annotation.Strength) }
+	replaces := func(f *ir.Feature) bool { return strength.Declared(f) >= l.Annotation.Strength }
 	if slices.ContainsFunc(r.Features, replaces) { // from a filter of the rule, or from a Wasm module
 		return false
 	}
 	return !slices.ContainsFunc(layers, func(other layer) bool {
 		return other.level >= l.level && slices.ContainsFunc(other.Guards, func(g ir.PolicyGuard) bool { return replaces(g.Feature) })
 	})
-}
-
-func isAsStrong(f *ir.Feature, wanted ir.GuardStrength) bool {
-	switch wanted {
-	case ir.DenyList:
-		return f.RejectsStrangers() || f.OnlyDenies()
-	case ir.AllowList:
-		return f.RejectsStrangers()
-	}
-	return f.RejectsStrangers() && NeedsIdentity(f)
 }
 
 // reportAnnotations returns an error for each annotation among the layers.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 var (
@@ -155,6 +156,7 @@ func (p *pass) checkClaimHeaders(a *attachedRoute, rules *ir.Feature, sources ir
 
 // checkDenyRules warns about each deny rule that a client passes, and is then admitted, because it has no identity.
 func (p *pass) checkDenyRules(a *attachedRoute, rules *ir.Feature, sources ir.IdentitySources) {
+	alwaysIdentifies := func(guard *ir.Feature) bool { return strength.Of(guard) == ir.Login }
 	for i, rule := range rules.Authorization.Deny {
 		for _, guards := range sourcesOfRule(rule, sources) {
 			if slices.ContainsFunc(guards, alwaysIdentifies) || !a.admitsWithout(guards) {
@@ -176,10 +178,6 @@ func sourcesOfRule(rule ir.AuthorizationRule, sources ir.IdentitySources) (lists
 		lists = append(lists, sources.Headers[header.Name])
 	}
 	return lists
-}
-
-func alwaysIdentifies(guard *ir.Feature) bool {
-	return guard.AlwaysAuthenticates() && !guard.Traits().FailOpen
 }
 
 func describeLapse(guard *ir.Feature) string {
@@ -209,13 +207,4 @@ func (a *attachedRoute) admitsWithout(missing []*ir.Feature) bool {
 		}
 	}
 	return true
-}
-
-// NeedsIdentity reports whether the feature authenticates clients, or has rules about their claims or headers.
-func NeedsIdentity(f *ir.Feature) bool {
-	if !isAuthorization(f) {
-		return f.Traits().Guard == ir.GuardAuthentication
-	}
-	readsIdentity := func(rule ir.AuthorizationRule) bool { return len(rule.Claims)+len(rule.Headers) > 0 }
-	return slices.ContainsFunc(slices.Concat(f.Authorization.Allow, f.Authorization.Deny), readsIdentity)
 }

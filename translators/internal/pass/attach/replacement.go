@@ -8,6 +8,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators/internal/targets"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // This file decides which guards of RoutePolicies open a route that another gateway's policy closes.
@@ -67,9 +68,9 @@ func replacementsOf(foreign layer, layers []layer) (found []replacement) {
 				// The Gateway's translated login must not replace a route's "admins only".
 			case l.isInherited() && targets.IsStandIn(foreign.Origin):
 				// With a Wasm module, the other gateway's policies are in use, so an inherited guard was not written to replace them.
-			case !g.Feature.RejectsStrangers() && !g.Feature.OnlyDenies():
+			case strength.Declared(g.Feature) == ir.NoGuard:
 				// A rate limit, an optional JWT or a check of the request's origin leaves the route open to every client.
-			case g.Feature.OnlyDenies() && hasForeignLogin(foreign.RoutePolicy) && !targets.IsStandIn(foreign.Origin):
+			case strength.Declared(g.Feature) == ir.DenyList && hasForeignLogin(foreign.RoutePolicy) && !targets.IsStandIn(foreign.Origin):
 				// A deny list admits every stranger. For a stand-in, it may replace the rules in addition to a login.
 			case foreign.level > levelListener && route.skips(l, g):
 				// A skipped guard still replaces a policy of the route's parent, because the exemption is deliberate.
@@ -97,10 +98,7 @@ func (p *pass) reportReplacements(a *attachedRoute) {
 // reportReplacement warns unless one of the replacements is the route's own guard and as strong in kind as the other gateway's.
 func (p *pass) reportReplacement(foreign *ir.RoutePolicy, found []replacement, route snapshot.Ref) []snapshot.Diagnostic {
 	dropsLogin := func(r replacement) bool {
-		f := r.guard.Feature
-		onlyReadsAddress := isAuthorization(f) && !NeedsIdentity(f)
-		isList := f.Traits().Guard == ir.GuardAddress || f.OnlyDenies() || onlyReadsAddress
-		return isList && hasForeignLogin(foreign)
+		return strength.Declared(r.guard.Feature) < ir.Login && hasForeignLogin(foreign)
 	}
 	isDeliberate := func(r replacement) bool { return !r.from.isInherited() && !dropsLogin(r) }
 	o := p.get(route)

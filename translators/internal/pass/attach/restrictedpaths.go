@@ -19,12 +19,12 @@ var CodeRestrictedRewrite = snapshot.Notice.Code("CH-ATTACH-120", "A rewrite rea
 
 // restrictRewrittenPaths adds /shop/metrics to a restriction of /metrics, if the route strips /shop. The caller must own r.
 func (p *pass) restrictRewrittenPaths(r *ir.Route) {
-	if !slices.ContainsFunc(r.Features, IsRestriction) {
+	if !slices.ContainsFunc(r.Features, (*ir.Feature).RestrictsPaths) {
 		return
 	}
 	moves := literalpath.RewriteOf(r).Moves()
 	r.Features = ir.Replace(r.Features, func(f *ir.Feature) *ir.Feature {
-		if !IsRestriction(f) {
+		if !f.RestrictsPaths() {
 			return f
 		}
 		added := strippedTo(f.RestrictedPaths, moves, p.linked.Bootstrap.RegexLimit())
@@ -36,9 +36,6 @@ func (p *pass) restrictRewrittenPaths(r *ir.Route) {
 		return &out
 	})
 }
-
-// IsRestriction reports whether a feature, which may be nil, is a restrictedPaths.
-func IsRestriction(f *ir.Feature) bool { return f != nil && f.RestrictedPaths != nil }
 
 // strippedTo returns the unrestricted prefixes that become restricted ones when a move strips their start.
 func strippedTo(restricted *ir.RestrictedPaths, moves []literalpath.Move, limit uint32) (prefixes []string) {

@@ -7,6 +7,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators/internal/targets"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // This file decides which routes are served although a Wasm module failed to translate their policy. Until the failure, the policy's
@@ -62,7 +63,7 @@ func replacesGuard(standIn layer, g ir.PolicyGuard, candidates []replacement) bo
 	case g.Name == "", g.Name == "csrf":
 		return true // No guard of a RoutePolicy has this type.
 	case !standIn.isFromSecurityPolicy():
-		return slices.ContainsFunc(candidates, func(r replacement) bool { return NeedsIdentity(r.guard.Feature) == g.ForeignLogin })
+		return slices.ContainsFunc(candidates, func(r replacement) bool { return strength.NeedsIdentity(r.guard.Feature) == g.ForeignLogin })
 	case g.Name == "authorization":
 		return replacesRules(standIn, candidates)
 	}
@@ -82,11 +83,12 @@ func replacesRules(standIn layer, candidates []replacement) bool {
 		f := r.guard.Feature
 		// A route's list usually adds to its Gateway's. Only skipGuards shows that it is meant as a replacement.
 		isAdditional := standIn.isInherited() && !slices.Contains(r.from.Skip, r.guard.Name)
-		hasSameDefault := f.OnlyDenies() == (rules.DefaultAction == "Allow")
+		onlyDenies := strength.Declared(f) == ir.DenyList
+		hasSameDefault := onlyDenies == (rules.DefaultAction == "Allow")
 		if isAdditional || !hasSameDefault || f.Traits().Guard == ir.GuardAuthentication {
 			continue
 		}
-		hasIdentity = hasIdentity || NeedsIdentity(f)
+		hasIdentity = hasIdentity || strength.NeedsIdentity(f)
 		hasAddress = hasAddress || readsAddress(f)
 	}
 	switch {

@@ -9,9 +9,9 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/internal/literalpath"
-	"github.com/chancery-gateway/chancery/translators/internal/pass/attach"
 	"github.com/chancery-gateway/chancery/translators/internal/routecache"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 var codeSpellings = snapshot.Notice.Code("CH-ATTACH-010", "Other spellings of a guarded path are not rejected",
@@ -84,16 +84,6 @@ func isUnavailable(r *ir.Route) bool {
 	return isServerError || r.Blocking() == ir.FailedClosed
 }
 
-func isGuard(f *ir.Feature) bool { return f.Traits().Guard != "" }
-
-// hasGuard reports whether a guard is among the features. The paths of a restriction differ with each route's rewrite.
-func hasGuard(features []*ir.Feature, guard *ir.Feature) bool {
-	isSameRestriction := func(f *ir.Feature) bool {
-		return f != nil && f.RestrictedPaths != nil && len(f.Origins) > 0 && f.At == guard.At && slices.Equal(f.Origins, guard.Origins)
-	}
-	return ir.ContainsEqual(features, guard) || (guard.RestrictedPaths != nil && slices.ContainsFunc(features, isSameRestriction))
-}
-
 // bypassesAuthService reports whether the route forwards requests without asking the AuthService, if there is one.
 func bypassesAuthService(r *ir.Route) bool {
 	auth, _ := r.Filters[ir.FilterExtAuthz].(*ir.ExtAuthzRoute)
@@ -153,7 +143,7 @@ func (x *spellingPass) reject(own, dotted []*ir.Route) rewrittenList {
 			continue
 		}
 		// As /../admin, the request /shop../admin would skip the guard that /shop/admin inherits.
-		hasGuardedPart := (i > 0 && isPartOfCopy(own[i-1])) || slices.ContainsFunc(r.Features, attach.IsRestriction)
+		hasGuardedPart := (i > 0 && isPartOfCopy(own[i-1])) || slices.ContainsFunc(r.Features, (*ir.Feature).RestrictsPaths)
 		if hasGuardedPart || leavesDirectory(r) {
 			index.add(len(dotted)+i, x.spellings.of(r).ofDotSegments())
 		}
@@ -194,4 +184,9 @@ func exactHost(r *ir.Route) string {
 		}
 	}
 	return ""
+}
+
+// lacksGuard reports whether a route may admit a request that a guard of another route on its host rejects.
+func lacksGuard(r, other *ir.Route) bool {
+	return slices.ContainsFunc(other.Features, func(f *ir.Feature) bool { return !strength.CertainlyHas(r.Features, f, other.Features) })
 }

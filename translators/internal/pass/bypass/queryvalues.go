@@ -14,6 +14,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/internal/re2size"
 	"github.com/chancery-gateway/chancery/translators/internal/routecache"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // Envoy compares a query without decoding it, but a form sends "a@b" as "a%40b". This file turns such an exact match into a regular
@@ -234,14 +235,15 @@ func isEncoding(text, pattern string) bool {
 // protectsMore reports whether a request would lose protection by moving from one route to another. It does not if the second
 // route is closed or has its own access guard, because that guard is meant for the request.
 func protectsMore(from, to *ir.Route) bool {
-	isOwnAccessGuard := func(f *ir.Feature) bool { return f.RejectsStrangers() && !ir.ContainsEqual(from.Features, f) }
+	isOwnAccessGuard := func(f *ir.Feature) bool {
+		return strength.CertainlyRejectsStrangers(f) && !ir.ContainsEqual(from.Features, f)
+	}
 	if isClosed(to) || slices.ContainsFunc(to.Features, isOwnAccessGuard) {
 		return false
 	}
-	isLost := func(f *ir.Feature) bool { return isGuard(f) && !ir.ContainsEqual(to.Features, f) }
 	limit := from.Filters[ir.FilterRateLimit]
 	losesGlobalLimit := limit != nil && !reflect.DeepEqual(limit, to.Filters[ir.FilterRateLimit])
-	return isClosed(from) || losesGlobalLimit || slices.ContainsFunc(from.Features, isLost)
+	return isClosed(from) || losesGlobalLimit || lacksGuard(to, from)
 }
 
 // isClosed is false for a rule that only lacks a backend, because that keeps its guards.

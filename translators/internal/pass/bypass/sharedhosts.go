@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"reflect"
 	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 var codeOtherKindUnguarded = snapshot.Notice.Code("CH-ATTACH-710", "HTTPRoute and GRPCRoute reach the same pods with different guards",
@@ -156,12 +156,8 @@ func routedServices(p *ir.Program, routes []*ir.Route, kind string) (out []*rout
 // lackedGuard returns the kind of the first guard of other that r lacks, or "". An equal guard of another policy counts.
 func lackedGuard(r, other *ir.Route) string {
 	for _, guard := range other.Features {
-		kind, want := guard.Config()
-		isEqual := func(f *ir.Feature) bool {
-			_, got := f.Config()
-			return reflect.DeepEqual(got, want) && slices.Equal(f.SkipFrom, guard.SkipFrom)
-		}
-		if wouldProtect(guard.Traits(), r) && !hasGuard(r.Features, guard) && !slices.ContainsFunc(r.Features, isEqual) {
+		if wouldProtect(guard.Traits(), r) && !strength.CertainlyHas(r.Features, guard, other.Features) {
+			kind, _ := guard.Config()
 			return kind
 		}
 	}

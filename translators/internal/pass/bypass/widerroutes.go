@@ -182,7 +182,7 @@ func lacksProtection(other, r *ir.Route, authService bool) bool {
 	if isBlocked(r) || (authService && needsAuthService(r) && bypassesAuthService(other)) {
 		return true
 	}
-	return slices.ContainsFunc(r.Features, func(f *ir.Feature) bool { return isGuard(f) && !hasGuard(other.Features, f) })
+	return lacksGuard(other, r)
 }
 
 // first returns the first accepted position after a given one whose route covers route i and has one of the Services. Without

@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/envoy"
 	"github.com/chancery-gateway/chancery/translators/feature"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 var codeUndiscovered = snapshot.Unresolved.Code("CH-ATTACH-065", "A guard lacks a URL from OIDC discovery",
@@ -38,7 +39,7 @@ func (p *pass) complete(f *ir.Feature) *ir.Feature {
 	if f.JWT != nil {
 		out.JWT = new(*f.JWT)
 		out.JWT.Providers, works = p.completeProviders(f, f.JWT.Providers)
-		works = works || !f.AlwaysAuthenticates() // Some clients need no keys.
+		works = works || !strength.AsksEveryClient(f) // Some clients need no keys.
 	} else {
 		out.OIDC, works = p.completeLogin(f)
 	}

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/translators/internal/pass/attach"
 	"github.com/chancery-gateway/chancery/translators/internal/routecache"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 var codeClearTextLogin = snapshot.Notice.Code("CH-ATTACH-040", "Guard asks for credentials in clear text",
@@ -59,7 +59,7 @@ func (x redirects) asksForCredentials(r *ir.Route) bool {
 	}
 	toHTTPS, _ := r.RedirectTarget()
 	return toHTTPS && (x.clearText || slices.ContainsFunc(r.Match.Headers, matchesClearText)) &&
-		(x.authService || slices.ContainsFunc(r.Features, attach.NeedsIdentity))
+		(x.authService || slices.ContainsFunc(r.Features, strength.NeedsIdentity))
 }
 
 func (x redirects) exempt(last map[*ir.Route]*ir.Route) redirects {

@@ -30,8 +30,8 @@ func TestOnlyCoveredRedirectsOfTheLinkerAreRemoved(t *testing.T) {
 	runRows(t, map[string]row{
 		"plain redirects":           {func(*ir.Route) {}, 1},
 		"a condition on the scheme": {func(r *ir.Route) { r.Match.Headers = insecure }, 1},
-		"a user's redirect":         {func(r *ir.Route) { r.Own = false }, 2},
-		"another name":              {func(r *ir.Route) { r.Name = "www" }, 2},
+		"a user's redirect":         {func(r *ir.Route) { r.Role = ir.RoleRule }, 2},
+		"one rule's redirect":       {func(r *ir.Route) { r.Role = ir.RoleRuleRedirect }, 2},
 		"CORS":                      {func(r *ir.Route) { r.CORS = &ir.CORS{} }, 2},
 		"a guard":                   {func(r *ir.Route) { r.Features = []*ir.Feature{{}} }, 2},
 		"request headers":           {func(r *ir.Route) { r.RequestHeaders = header }, 2},

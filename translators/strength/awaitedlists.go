@@ -1,4 +1,4 @@
-package access
+package strength
 
 import (
 	"cmp"
@@ -12,13 +12,13 @@ import (
 // Such a list may admit any client in the cluster, so it must not hide the loss of another guard.
 
 // routeAddressWeakening compares all IP rules of two routes. The result is nil if now is no weaker.
-func (c *connection) routeAddressWeakening(was, now ir.Guards) *Weakening {
+func (c *Comparison) routeAddressWeakening(was, now ir.Guards) *Weakening {
 	before, after := withoutSharedAwaitedLists(was, now)
 	if w := c.addressWeakening(before.AddressRules(), after.AddressRules(), nil); w != nil {
 		return w
 	}
 	_, known := knownAddressGuards(was, now)
-	if len(known.Features) < len(after.Features) && newlyAllowed(before.AddressRules(), known.AddressRules()).exists() {
+	if len(known.Features) < len(after.Features) && newlyAllowed(before.AddressRules(), known.AddressRules()).Exists() {
 		return &Weakening{Guard: IPRules, Detail: "an allow list is replaced by named lists that no Policy supplies", Replaced: true}
 	}
 	return nil

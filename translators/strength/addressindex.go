@@ -1,4 +1,4 @@
-package access
+package strength
 
 import (
 	"net/netip"
@@ -6,19 +6,21 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // This file keeps the comparison of IP rules linear in their length, however many routes share them.
 
-func isLong(rules *ir.AddressRules) bool { return len(rules.Allow)+len(rules.Deny) > 100 }
+// IsLong reports whether the rules are too long to format or compare for each route.
+func IsLong(rules *ir.AddressRules) bool { return len(rules.Allow)+len(rules.Deny) > 100 }
 
 // longComparisons is small, because its keys keep their lists alive. Only a size below 1 is an error.
-var longComparisons, _ = lru.New[[2]any, clientAddress](16)
+var longComparisons, _ = lru.New[[2]any, Client](16)
 
 // newlyAllowed returns a client address that now allows and was rejects, if one exists.
-func newlyAllowed(was, now []*ir.AddressRules) clientAddress {
-	if !slices.ContainsFunc(was, isLong) && !slices.ContainsFunc(now, isLong) {
+func newlyAllowed(was, now []*ir.AddressRules) Client {
+	if !slices.ContainsFunc(was, IsLong) && !slices.ContainsFunc(now, IsLong) {
 		return searchNewlyAllowed(was, now)
 	}
 	key := [2]any{identityOf(was), identityOf(now)}
@@ -65,7 +67,7 @@ func indexRules(all []*ir.AddressRules) (indexed indexedRules) {
 
 // admit is ir.AddressRules.Admits for all rules.
 func (x indexedRules) admit(peer, remote netip.Addr) bool {
-	return every(x, func(r indexedRule) bool {
+	return listutil.Every(x, func(r indexedRule) bool {
 		passesAllowList := len(r.Allow) == 0 || r.allow.contains(peer, remote)
 		return r.Closed == "" && passesAllowList && !r.deny.contains(peer, remote)
 	})

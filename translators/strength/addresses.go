@@ -1,4 +1,4 @@
-package access
+package strength
 
 import (
 	"fmt"
@@ -17,71 +17,86 @@ const differentHop = "the client address is taken from a different proxy hop"
 var noClient = []*ir.AddressRules{{Closed: "no client"}}
 
 // addressWeakening compares two sets of IP rules. The result has the given origins, and is nil if now is no weaker.
-func (c *connection) addressWeakening(was, now []*ir.AddressRules, origins []ir.Origin) *Weakening {
-	if client := newlyAllowed(was, now); client.exists() {
-		return &Weakening{Guard: IPRules, Detail: "client address " + client.String() + " is no longer rejected", Origins: origins, client: client}
+func (c *Comparison) addressWeakening(was, now []*ir.AddressRules, origins []ir.Origin) *Weakening {
+	if client := newlyAllowed(was, now); client.Exists() {
+		return &Weakening{Guard: IPRules, Detail: "client address " + client.String() + " is no longer rejected", Origins: origins, Client: client}
 	}
-	if c.clientAddressDiffers() {
-		origins = slices.Concat(origins, c.base.chain.Origins, c.next.chain.Origins)
+	if c.ClientAddressDiffers() {
+		origins = slices.Concat(origins, c.Base.Chain.Origins, c.Next.Chain.Origins)
 		return &Weakening{Guard: IPRules, Detail: differentHop, Replaced: true, Origins: origins}
 	}
 	return nil
 }
 
-// clientAddressDiffers reports whether the two sides may find different client addresses for one request. Equal IP rules can then
+// ClientAddressDiffers reports whether the two sides may find different client addresses for one request. Equal IP rules can then
 // admit other clients: with one more trusted hop, any client can pass as 192.0.2.1 by sending "X-Forwarded-For: 192.0.2.1".
-func (c *connection) clientAddressDiffers() bool {
-	was, now := c.base.chain, c.next.chain
+func (c *Comparison) ClientAddressDiffers() bool {
+	was, now := c.Base.Chain, c.Next.Chain
 	if was == nil {
 		return false
 	}
-	proxyProtocolDiffers := c.base.listener.ProxyProtocol != c.next.listener.ProxyProtocol
+	proxyProtocolDiffers := c.Base.Listener.ProxyProtocol != c.Next.Listener.ProxyProtocol
 	if was.TCP != nil {
 		return proxyProtocolDiffers
 	}
-	if !c.bothHTTP() {
+	if was.HTTP == nil || now.HTTP == nil {
 		return false
 	}
+	usesRemoteAddress := func(c *ir.HTTPChain) bool { return c.Settings != nil && c.Settings.UseRemoteAddress }
 	return proxyProtocolDiffers ||
 		was.HTTP.TrustedHops != now.HTTP.TrustedHops ||
 		was.HTTP.TrustedProxies != now.HTTP.TrustedProxies ||
-		settings(was).UseRemoteAddress != settings(now).UseRemoteAddress
+		usesRemoteAddress(was.HTTP) != usesRemoteAddress(now.HTTP)
+}
+
+// Contains reports whether each address of narrow is in one of the ranges of wide.
+func Contains(wide, narrow []ir.AddressRange) bool {
+	return !newlyAllowed(only(wide), only(narrow)).Exists()
+}
+
+// only returns rules that allow the ranges, and no client if there are none.
+func only(ranges []ir.AddressRange) []*ir.AddressRules {
+	if len(ranges) == 0 {
+		return noClient
+	}
+	return []*ir.AddressRules{{Allow: ranges}}
 }
 
 // routeKeepsAddressRules reports whether the route's own IP rules reject the clients that its listener now admits. If an allow list
 // moves from the listener to a RoutePolicy for /admin, GET /admin is as protected as before.
-func (c *connection) routeKeepsAddressRules(was, now ir.Guards) bool {
-	if len(now.Features) == 0 || c.clientAddressDiffers() {
+func (c *Comparison) routeKeepsAddressRules(was, now ir.Guards) bool {
+	if len(now.Features) == 0 || c.ClientAddressDiffers() {
 		return false
 	}
 	was, now = knownAddressGuards(was, now)
-	return !newlyAllowed(was.AddressRules(), now.AddressRules()).exists()
+	return !newlyAllowed(was.AddressRules(), now.AddressRules()).Exists()
 }
 
-// allowsSomeClient is false if the route's IP rules leave no address, as two disjoint allow lists do. Such a route opens nothing.
-func allowsSomeClient(g ir.Guards) bool {
-	return len(g.Features) == 0 || newlyAllowed(noClient, withoutAwaitedLists(g).AddressRules()).exists()
+// AllowsSomeClient is false if the route's IP rules leave no address, as two disjoint allow lists do. Such a route opens nothing.
+func AllowsSomeClient(g ir.Guards) bool {
+	return len(g.Features) == 0 || newlyAllowed(noClient, withoutAwaitedLists(g).AddressRules()).Exists()
 }
 
 func isIPRules(w Weakening) bool { return w.Guard == IPRules }
 
-// clientAddress is the address of a client, and that of the connection's peer, which differs behind a proxy.
-type clientAddress struct{ remote, peer netip.Addr }
+// Client is the address of a client, and that of the connection's peer, which differs behind a proxy.
+type Client struct{ Remote, peer netip.Addr }
 
-func (c clientAddress) exists() bool { return c.remote.IsValid() }
+// Exists is false for the result of a search that has found no client.
+func (c Client) Exists() bool { return c.Remote.IsValid() }
 
-func (c clientAddress) String() string {
-	if c.remote == c.peer {
-		return c.remote.String()
+func (c Client) String() string {
+	if c.Remote == c.peer {
+		return c.Remote.String()
 	}
-	return fmt.Sprintf("%s via %s", c.remote, c.peer)
+	return fmt.Sprintf("%s via %s", c.Remote, c.peer)
 }
 
 // searchNewlyAllowed is newlyAllowed without the cache. The answer changes only at the boundaries of
 // ranges, so those are the only addresses to test.
-func searchNewlyAllowed(was, now []*ir.AddressRules) clientAddress {
+func searchNewlyAllowed(was, now []*ir.AddressRules) Client {
 	if reflect.DeepEqual(was, now) {
-		return clientAddress{}
+		return Client{}
 	}
 	// A range applies to the peer of the connection, or to the remote address, which a trusted proxy can supply.
 	// A documentation address comes first, because it makes the best example.
@@ -107,25 +122,15 @@ func searchNewlyAllowed(was, now []*ir.AddressRules) clientAddress {
 	// Prefer a client that connects directly to one behind a proxy.
 	for _, a := range slices.Concat(peers, remotes) {
 		if widens(a, a) {
-			return clientAddress{a, a}
+			return Client{a, a}
 		}
 	}
 	for _, peer := range peers {
 		for _, remote := range remotes {
 			if widens(peer, remote) {
-				return clientAddress{remote, peer}
+				return Client{remote, peer}
 			}
 		}
 	}
-	return clientAddress{}
-}
-
-// exampleClient returns an address that only the weaker IP rules allow, or "".
-func exampleClient(weakenings []Weakening) (address string) {
-	for _, x := range weakenings {
-		if x.client.exists() {
-			address = x.client.remote.String()
-		}
-	}
-	return address
+	return Client{}
 }

@@ -1,4 +1,4 @@
-package access
+package strength
 
 import (
 	"bytes"
@@ -9,44 +9,30 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // This file compares the guards that a RoutePolicy or a Wasm module puts on a route. The IR calls them features.
 
-// featureWeakenings returns the features of was that now does not match in strictness. The routes only add their origins to the
+// OfFeatures returns the features of was that now does not match in strictness. The routes only add their origins to the
 // result. A request must pass all features, so an additional one never weakens a route.
-func (c *connection) featureWeakenings(was, now ir.Guards, routes ...*ir.Route) (out []Weakening) {
+func (c *Comparison) OfFeatures(was, now ir.Guards, routes ...*ir.Route) (out []Weakening) {
 	for _, f := range was.Features {
-		// Only a guard of the same class can take the place of f: a rate limit does not replace a login.
 		class := f.Traits().Guard
-		origins := slices.Clone(f.Origins)
-		var successors []*ir.Feature
-		for _, other := range now.Features {
-			if other.Traits().Guard == class {
-				successors = append(successors, other)
-				origins = append(origins, other.Origins...)
-			}
+		// All address rules are compared together, and reported once.
+		if i := slices.IndexFunc(out, isIPRules); i >= 0 && class == ir.GuardAddress {
+			out[i].Origins = append(out[i].Origins, f.Origins...)
+			continue
 		}
-		var w *Weakening
-		switch class {
-		case ir.GuardAddress:
-			// All address rules are compared together, and reported once.
-			if i := slices.IndexFunc(out, isIPRules); i >= 0 {
-				out[i].Origins = append(out[i].Origins, f.Origins...)
-				continue
-			}
-			w = c.routeAddressWeakening(was, now)
-		case ir.GuardPaths: // It concerns only some requests of the routes; see restrictedpaths.go.
-		case ir.GuardAuthorization:
-			w = c.authorizationWeakening(f, successors, was, now)
-		case ir.GuardRateLimit:
-			w = c.localLimitWeakening(f, successors)
-		default:
-			w = c.credentialWeakening(f, successors, was, now)
-		}
+		successors := ofClass(now.Features, class)
+		w := c.featureWeakening(f, successors, was, now)
 		if w == nil {
 			continue
+		}
+		origins := slices.Clone(f.Origins)
+		for _, other := range successors {
+			origins = append(origins, other.Origins...)
 		}
 		w.Origins = append(origins, w.Origins...)
 		for _, r := range routes {
@@ -57,8 +43,28 @@ func (c *connection) featureWeakenings(was, now ir.Guards, routes ...*ir.Route) 
 	return out
 }
 
+// ofClass returns the features that can take the place of a guard: a rate limit does not replace a login.
+func ofClass(features []*ir.Feature, class ir.GuardClass) []*ir.Feature {
+	return slices.DeleteFunc(slices.Clone(features), func(f *ir.Feature) bool { return f.Traits().Guard != class })
+}
+
+// featureWeakening returns nil if the successors of one feature of was are no weaker.
+func (c *Comparison) featureWeakening(f *ir.Feature, successors []*ir.Feature, was, now ir.Guards) *Weakening {
+	switch f.Traits().Guard {
+	case ir.GuardAddress:
+		return c.routeAddressWeakening(was, now)
+	case ir.GuardPaths: // It concerns only some requests of the routes; see restrictedpaths.go.
+		return nil
+	case ir.GuardAuthorization:
+		return c.authorizationWeakening(f, successors, was, now)
+	case ir.GuardRateLimit:
+		return c.localLimitWeakening(f, successors)
+	}
+	return c.credentialWeakening(f, successors, was, now)
+}
+
 // credentialWeakening compares an authentication guard or custom filter f with its successors. It returns nil if they are no weaker.
-func (c *connection) credentialWeakening(f *ir.Feature, successors []*ir.Feature, was, now ir.Guards) *Weakening {
+func (c *Comparison) credentialWeakening(f *ir.Feature, successors []*ir.Feature, was, now ir.Guards) *Weakening {
 	guard := Authentication
 	if f.Traits().Guard == ir.GuardCustom {
 		guard = CustomFilter
@@ -85,7 +91,7 @@ func (c *connection) credentialWeakening(f *ir.Feature, successors []*ir.Feature
 }
 
 // isReplaced reports whether a new guard may do the job of f, as when GET /admin needs a JWT in place of a password.
-func (c *connection) isReplaced(f *ir.Feature, successors []*ir.Feature, was, now ir.Guards) bool {
+func (c *Comparison) isReplaced(f *ir.Feature, successors []*ir.Feature, was, now ir.Guards) bool {
 	mayReplace := func(x *ir.Feature) bool {
 		// A guard that some requests pass without credentials is certainly weaker.
 		if x.Traits().FailOpen || exemptsMore(f, x) {
@@ -112,9 +118,9 @@ func unprotectedIdentityHeader(f *ir.Feature, now ir.Guards) (name string, ok bo
 }
 
 // secretsWithNewCredentials returns the Secrets of f that admit a further client, such as a new user in a password file.
-func (c *connection) secretsWithNewCredentials(f *ir.Feature) (secrets []ir.Origin) {
+func (c *Comparison) secretsWithNewCredentials(f *ir.Feature) (secrets []ir.Origin) {
 	for _, ref := range f.Traits().Secrets {
-		if !isGatewaySecret(f, ref) && slices.Contains(c.newCredentials, ref.ID()) {
+		if !isGatewaySecret(f, ref) && slices.Contains(c.NewCredentials, ref.ID()) {
 			secrets = append(secrets, ir.Origin{Kind: "Secret", Namespace: ref.Namespace, Name: ref.Name})
 		}
 	}
@@ -130,16 +136,16 @@ func isGatewaySecret(f *ir.Feature, ref *ir.SecretRef) bool {
 }
 
 // implies reports whether now is known to be at least as strict as was.
-func (c *connection) implies(now, was *ir.Feature) bool {
+func (c *Comparison) implies(now, was *ir.Feature) bool {
 	// With another source of client addresses, a client may be able to claim an address that skips the guard.
-	if len(now.SkipFrom) > 0 && c.clientAddressDiffers() {
+	if len(now.SkipFrom) > 0 && c.ClientAddressDiffers() {
 		return false
 	}
 	return !exemptsMore(was, now) && c.acceptsFewerCredentials(now, was)
 }
 
 // acceptsFewerCredentials is implies for the requests that both guards check.
-func (c *connection) acceptsFewerCredentials(now, was *ir.Feature) bool {
+func (c *Comparison) acceptsFewerCredentials(now, was *ir.Feature) bool {
 	_, oldConfig := was.Config()
 	_, newConfig := now.Config()
 	if reflect.DeepEqual(oldConfig, newConfig) {
@@ -150,7 +156,10 @@ func (c *connection) acceptsFewerCredentials(now, was *ir.Feature) bool {
 	if startsFailingOpen {
 		return false
 	}
-	was, now = c.base.decisive(was), c.next.decisive(now)
+	if reflect.TypeOf(oldConfig) != reflect.TypeOf(newConfig) {
+		return false
+	}
+	was, now = c.decisive(c.Base, was), c.decisive(c.Next, now)
 	switch {
 	case was.JWT != nil && now.JWT != nil:
 		return fewerProviders(now.JWT.Providers, was.JWT.Providers)
@@ -168,7 +177,7 @@ func (c *connection) acceptsFewerCredentials(now, was *ir.Feature) bool {
 // fewerProviders reports whether was accepts every token that now accepts.
 func fewerProviders(now, was []ir.JWTProvider) bool {
 	// A token needs only one provider, so each additional provider admits more.
-	return every(now, func(p ir.JWTProvider) bool {
+	return listutil.Every(now, func(p ir.JWTProvider) bool {
 		return slices.ContainsFunc(was, func(old ir.JWTProvider) bool { return acceptsFewerTokens(p, old) })
 	})
 }
@@ -198,7 +207,7 @@ func acceptsFewerSessions(now, was ir.OIDC) bool {
 
 // decisive returns a copy of a feature with only the settings that decide which credentials pass. It clears harmless settings, such
 // as a realm or timeout, and those that are compared separately. A change of a field that it does not know counts as a weakening.
-func (s side) decisive(f *ir.Feature) *ir.Feature {
+func (c *Comparison) decisive(s Place, f *ir.Feature) *ir.Feature {
 	out := &ir.Feature{}
 	if text, err := json.Marshal(f); err != nil || json.Unmarshal(text, out) != nil {
 		return f
@@ -206,7 +215,7 @@ func (s side) decisive(f *ir.Feature) *ir.Feature {
 	out.Origins, out.At, out.SkipFrom = nil, "", nil
 	for _, service := range out.Traits().Services {
 		// A cluster's name can change with a harmless setting, so identify the server by its address and CA.
-		target := s.target(service.Cluster)
+		target := s.program().Target(service.Cluster)
 		if tls := s.cluster(service.Cluster).TLS; tls != nil {
 			target += " verified by " + tls.Validation
 		}
@@ -214,6 +223,9 @@ func (s side) decisive(f *ir.Feature) *ir.Feature {
 	}
 	for _, p := range out.TokenProviders() {
 		keepOnlyIssuer(p.Discovery)
+	}
+	if c.ignoresKeys {
+		clearKeys(out)
 	}
 	switch {
 	case out.BasicAuth != nil:
@@ -239,7 +251,7 @@ func keepOnlyIssuer(d *ir.OIDCDiscovery) {
 // acceptsFewerTokens reports whether every token that passes now also passes was.
 func acceptsFewerTokens(now, was ir.JWTProvider) bool {
 	// If the values of "role" grow from [admin] to [admin, guest], a guest's token passes.
-	keepsClaims := every(was.RequiredClaims, func(old ir.RequiredClaim) bool {
+	keepsClaims := listutil.Every(was.RequiredClaims, func(old ir.RequiredClaim) bool {
 		return slices.ContainsFunc(now.RequiredClaims, func(claim ir.RequiredClaim) bool {
 			return claim.Name == old.Name && acceptsNoMore(claim.Values, old.Values)
 		})
@@ -253,15 +265,15 @@ func acceptsFewerTokens(now, was ir.JWTProvider) bool {
 }
 
 // localLimitWeakening returns nil if one of the successors limits requests at least as much as f does.
-func (c *connection) localLimitWeakening(f *ir.Feature, successors []*ir.Feature) *Weakening {
+func (c *Comparison) localLimitWeakening(f *ir.Feature, successors []*ir.Feature) *Weakening {
 	w := &Weakening{Guard: RateLimit, Detail: "the " + f.String() + " is raised or removed"}
 	for _, x := range successors {
 		switch client := newlySkipping(f, x); {
 		case !limitsAtLeast(x.LocalRateLimit, f.LocalRateLimit):
-		case client.exists():
-			w.client, w.Detail = client, "client address "+client.String()+" skips the "+f.String()
-		case len(x.SkipFrom) > 0 && c.clientAddressDiffers():
-			w.Detail, w.Origins = differentHop, slices.Concat(c.base.chain.Origins, c.next.chain.Origins)
+		case client.Exists():
+			w.Client, w.Detail = client, "client address "+client.String()+" skips the "+f.String()
+		case len(x.SkipFrom) > 0 && c.ClientAddressDiffers():
+			w.Detail, w.Origins = differentHop, slices.Concat(c.Base.Chain.Origins, c.Next.Chain.Origins)
 		default:
 			return nil
 		}
@@ -285,8 +297,8 @@ func hasMoreBuckets(now, was *ir.LocalRateLimit) bool {
 	return splitsTarget || splitsByAddress || splitsByHeader
 }
 
-// newCredentials returns the names of the Secrets that have a key, a user or a CA in next that they lack in base.
-func newCredentials(base, next *ir.Program) (names []string) {
+// NewCredentials returns the names of the Secrets that have a key, a user or a CA in next that they lack in base.
+func NewCredentials(base, next *ir.Program) (names []string) {
 	lines := func(s *ir.Secret) (all []string) {
 		for key, value := range s.Data {
 			key, _, _ = strings.Cut(key, ":") // further API keys of a client have a suffix
@@ -300,12 +312,20 @@ func newCredentials(base, next *ir.Program) (names []string) {
 		if s.Data == nil && s.CA == nil {
 			continue
 		}
-		old := side{program: base}.secret(s.Name)
-		addsEntry := !maps.EqualFunc(old.Data, s.Data, bytes.Equal) && !subset(lines(s), lines(old))
+		old := Place{Program: base}.secret(s.Name)
+		addsEntry := !maps.EqualFunc(old.Data, s.Data, bytes.Equal) && !listutil.Subset(lines(s), lines(old))
 		extendsTrust := old.CA != nil && addsCA(old, s) // A guard that uses a new CA Secret has another cluster, which is compared.
 		if addsEntry || extendsTrust {
 			names = append(names, s.Name)
 		}
 	}
 	return names
+}
+
+// acceptsNoMore compares two lists of accepted values, such as JWT audiences. An empty list sets no restriction.
+func acceptsNoMore(now, was []string) bool {
+	if len(was) == 0 {
+		return true
+	}
+	return len(now) > 0 && listutil.Subset(now, was)
 }

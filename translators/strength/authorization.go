@@ -1,22 +1,23 @@
-package access
+package strength
 
 import (
 	"slices"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // This file compares the rules of authorization guards.
 
 // authorizationWeakening returns nil if the successors reject every request that f rejects.
-func (c *connection) authorizationWeakening(f *ir.Feature, successors []*ir.Feature, was, now ir.Guards) *Weakening {
+func (c *Comparison) authorizationWeakening(f *ir.Feature, successors []*ir.Feature, was, now ir.Guards) *Weakening {
 	if len(successors) == 0 {
 		return &Weakening{Guard: Authorization, Detail: f.String() + " is no longer required"}
 	}
-	if f.Authorization.ReadsAddress() && c.clientAddressDiffers() {
-		return &Weakening{Guard: Authorization, Detail: differentHop, Replaced: true, Origins: slices.Concat(c.base.chain.Origins, c.next.chain.Origins)}
+	if f.Authorization.ReadsAddress() && c.ClientAddressDiffers() {
+		return &Weakening{Guard: Authorization, Detail: differentHop, Replaced: true, Origins: slices.Concat(c.Base.Chain.Origins, c.Next.Chain.Origins)}
 	}
 	// Equal rules admit other clients if they read another guard, as when a team adds its own issuer to the Gateway's login.
 	readsOtherGuards := func(x *ir.Feature) bool { return !c.readsSameIdentity(f, x, was, now) }
@@ -55,7 +56,7 @@ func admitsMore(was *ir.Authorization, now []*ir.Feature) string {
 		return ""
 	}
 	// A request must pass each guard, so one guard that allows no more than was is enough.
-	detail := "authorization no longer requires " + joined(was.Allow, describeRule)
+	detail := "authorization no longer requires " + listutil.Joined(was.Allow, describeRule)
 	isNew := func(rule ir.AuthorizationRule) bool { return !isCovered(rule, slices.Concat(was.Allow, denied)) }
 	for _, f := range now {
 		if len(f.Authorization.Allow) == 0 {
@@ -74,7 +75,7 @@ func admitsMore(was *ir.Authorization, now []*ir.Feature) string {
 func describeRule(rule ir.AuthorizationRule) string {
 	rule.Headers = slices.Clone(rule.Headers)
 	for i, h := range rule.Headers {
-		rule.Headers[i] = ir.IdentityCondition{Name: h.Name, Values: []string{matchtext.Mask}}
+		rule.Headers[i] = ir.IdentityCondition{Name: h.Name, Values: []string{snapshot.Mask}}
 	}
 	return rule.String()
 }
@@ -88,7 +89,7 @@ func isCovered(rule ir.AuthorizationRule, others []ir.AuthorizationRule) bool {
 	if hasWiderRule(rule) {
 		return true
 	}
-	return slices.ContainsFunc(divisions(rule), func(parts []ir.AuthorizationRule) bool { return every(parts, hasWiderRule) })
+	return slices.ContainsFunc(divisions(rule), func(parts []ir.AuthorizationRule) bool { return listutil.Every(parts, hasWiderRule) })
 }
 
 // divisions returns, for each condition of the rule, copies of the rule that have one of that condition's values each.
@@ -128,12 +129,12 @@ func matchesNoMore(narrow, wide ir.AuthorizationRule) bool {
 	if !meetsAll(narrow.Claims, wide.Claims) || !meetsAll(narrow.Headers, wide.Headers) {
 		return false
 	}
-	return !newlyAllowed([]*ir.AddressRules{{Allow: wide.Addresses}}, []*ir.AddressRules{{Allow: narrow.Addresses}}).exists()
+	return !newlyAllowed([]*ir.AddressRules{{Allow: wide.Addresses}}, []*ir.AddressRules{{Allow: narrow.Addresses}}).Exists()
 }
 
 // meetsAll reports whether an identity that meets the given conditions also meets the required ones.
 func meetsAll(given, required []ir.IdentityCondition) bool {
-	return every(required, func(wide ir.IdentityCondition) bool {
+	return listutil.Every(required, func(wide ir.IdentityCondition) bool {
 		hasSuffix := func(text string) bool {
 			return slices.ContainsFunc(wide.Suffixes, func(suffix string) bool { return strings.HasSuffix(text, suffix) })
 		}
@@ -144,7 +145,7 @@ func meetsAll(given, required []ir.IdentityCondition) bool {
 		}
 		return slices.ContainsFunc(given, func(narrow ir.IdentityCondition) bool {
 			sameName := slices.Equal(ir.ClaimPath(narrow.Name), ir.ClaimPath(wide.Name))
-			return sameName && every(narrow.Values, accepts) && every(narrow.Suffixes, hasSuffix)
+			return sameName && listutil.Every(narrow.Values, accepts) && listutil.Every(narrow.Suffixes, hasSuffix)
 		})
 	})
 }
@@ -154,7 +155,7 @@ func isOnlyText(value string) bool {
 }
 
 // readsSameIdentity reports whether the claims and headers that both versions of an authorization read have the same meaning.
-func (c *connection) readsSameIdentity(old, current *ir.Feature, was, now ir.Guards) bool {
+func (c *Comparison) readsSameIdentity(old, current *ir.Feature, was, now ir.Guards) bool {
 	// A route with an error is closed. The rules of a policy whose route is gone have no sources, and any will do.
 	before, _ := old.IdentitySources(was.Features)
 	after, _ := current.IdentitySources(now.Features)

@@ -1,4 +1,4 @@
-package access
+package strength
 
 import (
 	"math/rand/v2"
