@@ -128,7 +128,7 @@ func (x *rejection) hidesTargets() bool {
 	if x.class == snapshot.Unreadable {
 		return object.IsRoutePolicy(x.ref)
 	}
-	return x.class == snapshot.Invalid && salvage.HasGuard(x.previous) && slices.ContainsFunc(x.errors, salvage.HidesTarget)
+	return x.class == snapshot.Invalid && salvage.ClosesIfInvalid(x.previous) && slices.ContainsFunc(x.errors, salvage.HidesTarget)
 }
 
 // reviewPrevious returns the action for an object whose previous version the round compiled.

@@ -125,7 +125,7 @@ func (x *rejection) causeAllowsPrevious() bool {
 	}
 	// Without a denied RoutePolicy, GET /admin is either closed or unguarded. A previous version that passes today's policies
 	// avoids both.
-	return salvage.HasGuard(x.previous) || salvage.HasGuard(x.written)
+	return salvage.ClosesIfInvalid(x.previous) || salvage.ClosesIfInvalid(x.written)
 }
 
 // isNew reports whether a configuration was served without the object. A process without history cannot know that.

@@ -120,7 +120,7 @@ func mayWeakenGuard(change snapshot.Change) bool {
 	opensPorts := classify.RoleOf(kind) == classify.ListenerRole
 	switch {
 	case kind == v1alpha1.KindRoutePolicy:
-		hadGuards := len(policyFields(change.Old, v1alpha1.ClassGuard, v1alpha1.ClassStrictSetting)) > 0
+		hadGuards := api.HasGuard(change.Old) || len(policyFields(change.Old, v1alpha1.ClassStrictSetting)) > 0
 		hasExemptions := len(policyFields(change.New, v1alpha1.ClassExemption)) > 0
 		classes := []v1alpha1.FieldClass{v1alpha1.ClassTarget, v1alpha1.ClassGuard, v1alpha1.ClassExemption, v1alpha1.ClassStrictSetting}
 		differs := plain.Digest(policyFields(change.Old, classes...)) != plain.Digest(policyFields(change.New, classes...))

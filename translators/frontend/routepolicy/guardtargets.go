@@ -32,7 +32,7 @@ func namedGuardTargets(o *snapshot.Object) (named []ir.Attachment) {
 		target := snapshot.Ref{Group: kind.Group, Kind: kind.Kind, Namespace: namespace, Name: name}
 		named = append(named, ir.Attachment{Target: target, Section: section})
 	}
-	if spec, ok := o.Spec.(*v1alpha1.RoutePolicySpec); ok && hasGuard(o, spec) {
+	if spec, ok := o.Spec.(*v1alpha1.RoutePolicySpec); ok && api.HasGuard(o) {
 		for _, ref := range spec.TargetRefs {
 			if !targets.IsCustom(ref) {
 				add(snapshot.GroupKind{Group: ref.Group, Kind: ref.Kind}, o.Namespace, ref.Name, ref.SectionName)
@@ -49,12 +49,6 @@ func namedGuardTargets(o *snapshot.Object) (named []ir.Attachment) {
 		}
 	}
 	return named
-}
-
-func hasGuard(o *snapshot.Object, spec *v1alpha1.RoutePolicySpec) bool {
-	isSetGuard := func(f v1alpha1.Field) bool { return f.Class == v1alpha1.ClassGuard && f.IsSet(spec) }
-	listsField, _ := api.AllowListsOf(o)
-	return listsField != "" || slices.ContainsFunc(v1alpha1.Fields, isSetGuard)
 }
 
 // OpenObjects returns the routes that forward traffic with neither authentication nor an allow list, and their parents.

@@ -9,28 +9,15 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 )
 
-// The ID in an annotation can be misspelled, so --ignore-other-installations does not exclude the guards of a RoutePolicy.
-
-var (
-	guardFields = v1alpha1.FieldNames(v1alpha1.ClassGuard)
-	// ignoredFields are those that a policy's guards do not need. skipGuards would lift the guards of this installation.
-	ignoredFields = append(v1alpha1.FieldNames(v1alpha1.ClassTrafficSetting), "skipGuards")
-)
-
-// hasGuard reports whether the object is a RoutePolicy with a guard. It needs only Raw, and no decoded spec.
-func hasGuard(o *snapshot.Object) bool {
-	if o.GroupKind() != v1alpha1.KindRoutePolicy {
-		return false
-	}
-	var doc struct {
-		Spec map[string]json.RawMessage `json:"spec"`
-	}
-	if json.Unmarshal(o.Raw, &doc) != nil {
-		return true
-	}
-	listsField, _ := api.AllowListsOf(o)
-	return listsField != "" || slices.ContainsFunc(guardFields, func(name string) bool { return doc.Spec[name] != nil })
+// keepsGuards reports whether a part of an object applies despite --ignore-other-installations. The ID in an annotation can be
+// misspelled, so the guards of a RoutePolicy do. A response does not count, because one installation often blocks a path that the
+// other must serve.
+func keepsGuards(o *snapshot.Object) bool {
+	return slices.ContainsFunc(api.GuardFields(o), func(field string) bool { return field != api.BlockingResponse })
 }
+
+// ignoredFields are those that a policy's guards do not need. skipGuards would lift the guards of this installation.
+var ignoredFields = append(v1alpha1.FieldNames(v1alpha1.ClassTrafficSetting), "skipGuards")
 
 // appliedPart returns the object, or for a RoutePolicy whose guards alone apply, a copy without ignoredFields.
 func (c Scope) appliedPart(o *snapshot.Object) *snapshot.Object {

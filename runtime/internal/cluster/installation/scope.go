@@ -98,7 +98,7 @@ func (c Scope) optedOut(o *snapshot.Object) bool {
 	if !c.isForOther(o) {
 		return false
 	}
-	return !hasGuard(o) || !c.HasAuthority(o)
+	return !keepsGuards(o) || !c.HasAuthority(o)
 }
 
 // Foreign reports whether the object is meant only for other installations. It returns false if that depends on an object that

@@ -23,7 +23,7 @@ func ClosingPolicy(source *snapshot.Object, policy []byte) *snapshot.Object {
 	r := Rejected{Ref: ref, Document: &Document{json: policy}}
 	o := r.withheldPolicy(r.policyParts())
 	spec := o.Spec.(*v1alpha1.RoutePolicySpec)
-	if !HasGuard(o) || len(spec.TargetRefs)+len(spec.TargetSelectors) == 0 {
+	if !ClosesIfInvalid(o) || len(spec.TargetRefs)+len(spec.TargetSelectors) == 0 {
 		return nil
 	}
 	o.Parent = source

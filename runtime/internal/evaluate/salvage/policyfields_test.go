@@ -10,7 +10,7 @@ import (
 func closesTargets(t *testing.T, fields string) bool {
 	t.Helper()
 	o := unreadable(t, "chancery.dev/v1alpha1", "RoutePolicy", "targetRefs: [{group: getambassador.io, kind: Mapping, name: api}]\n  "+fields).ReplacementPolicy()
-	return o.Withheld && HasGuard(o)
+	return o.Withheld && ClosesIfInvalid(o)
 }
 
 // A broken setting that is mistaken for a guard closes routes, and a broken guard that is mistaken for a setting opens them.

@@ -11,15 +11,14 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 )
 
-// HasGuard reports whether o is a RoutePolicy with a guard, or with a setting that fails like one. o may be nil.
-func HasGuard(o *snapshot.Object) bool {
+// ClosesIfInvalid reports whether o is a RoutePolicy with a guard, or with a setting that fails like one. o may be nil.
+func ClosesIfInvalid(o *snapshot.Object) bool {
 	if o == nil || !object.IsRoutePolicy(o.Ref) {
 		return false
 	}
 	spec := specOf(o)
 	isSet := func(name string) bool { return spec[name] != nil }
-	listsField, _ := api.AllowListsOf(o)
-	return listsField != "" || slices.ContainsFunc(guardNames, isSet) || slices.ContainsFunc(strictSettings, isSet)
+	return api.HasGuard(o) || slices.ContainsFunc(strictSettings, isSet)
 }
 
 // ReplacementPolicy returns the RoutePolicy to compile in place of a rejected one, or nil. If only traffic settings and entries
@@ -86,7 +85,7 @@ func (r Rejected) withheldSpec(p policyParts) *v1alpha1.RoutePolicySpec {
 		TargetSelectors: r.apparentSelectors(p.body, r.Previous),
 	}
 	// A mistake is not a request to remove a guard. After an edit to "targetRefs: 7", GET /admin must not pass unguarded.
-	wasGuard := HasGuard(r.Previous)
+	wasGuard := ClosesIfInvalid(r.Previous)
 	mayLackTargets := len(spec.TargetRefs) == 0 || slices.ContainsFunc(namesIn(p.broken), mayBeTarget)
 	if wasGuard && mayLackTargets {
 		spec.TargetRefs = appendTargets(spec.TargetRefs, specOf(r.Previous), false)

@@ -78,7 +78,7 @@ func TestOnlyAPolicyAboveTheFieldLimitIsNotRepaired(t *testing.T) {
 func TestGuardIndentedIntoIPAllowFailsClosed(t *testing.T) {
 	t.Parallel()
 	r := unreadable(t, "chancery.dev/v1alpha1", "RoutePolicy", "ipAllow:\n  - 192.0.2.0/24\n  - basicAuth: {secretRef: {name: users}}")
-	if o := r.ReplacementPolicy(); !o.Withheld || !HasGuard(o) {
+	if o := r.ReplacementPolicy(); !o.Withheld || !ClosesIfInvalid(o) {
 		t.Errorf("the replacement is %s", o.Raw)
 	}
 }

@@ -2,16 +2,15 @@ package admission
 
 import (
 	"encoding/json"
-	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	policy "github.com/chancery-gateway/chancery/policies/api"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/salvage"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
-	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 )
 
 // withAppliedNulls returns the request with the empty guards of its manifest. A client-side apply removes "ipAllow: null" from the
@@ -36,7 +35,7 @@ func withAppliedNulls(q *admissionRequest) *admissionRequest {
 	restored := *q
 	// Rejecting a new policy would leave its targets without its other guards. After a rejected update, the stored guards still apply.
 	_, hasRestoredList := spec["ipDeny"]
-	if q.Operation == "CREATE" && hasRestoredList && !hasDenyList && hasAccessGuard(spec) {
+	if q.Operation == "CREATE" && hasRestoredList && !hasDenyList && salvage.ShowsAccessGuard(o.Object) {
 		delete(spec, "ipDeny")
 		restored.hasDroppedDenyList = true
 	}
@@ -47,15 +46,6 @@ func withAppliedNulls(q *admissionRequest) *admissionRequest {
 	}
 	restored.Object = text
 	return &restored
-}
-
-// hasAccessGuard reports whether the spec of a RoutePolicy has a guard that decides which clients reach its targets.
-func hasAccessGuard(spec map[string]any) bool {
-	return slices.ContainsFunc(v1alpha1.FieldNames(v1alpha1.ClassGuard), func(name string) bool {
-		fields, _ := spec[name].(map[string]any)
-		admitsEveryClient := name == "restrictedPaths" || strings.HasSuffix(name, "RateLimit") || fields["optional"] == true
-		return spec[name] != nil && !admitsEveryClient
-	})
 }
 
 func droppedDenyListWarning(o *snapshot.Object) snapshot.Diagnostic {

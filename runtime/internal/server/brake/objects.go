@@ -3,7 +3,6 @@ package brake
 import (
 	"context"
 	"encoding/json"
-	"net/http"
 	"reflect"
 	"slices"
 	"strings"
@@ -13,7 +12,9 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/references"
 	"github.com/chancery-gateway/chancery/runtime/internal/modules"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 )
 
 // Covers reports whether the admission webhook applies the brake to storing o. stored is nil for a new object.
@@ -44,20 +45,10 @@ func mayAddGuard(o, stored *snapshot.Object) bool {
 		return true
 	}
 	keepsTargets := slices.Equal(now.TargetRefs, was.TargetRefs) && reflect.DeepEqual(now.TargetSelectors, was.TargetSelectors)
-	wasBlocking := keepsTargets && blocksRequests(was)
-	if blocksRequests(now) && !wasBlocking {
-		return true
+	if !keepsTargets {
+		return api.HasGuard(o)
 	}
-	return slices.ContainsFunc(v1alpha1.Fields, func(f v1alpha1.Field) bool {
-		isGuard := f.Class == v1alpha1.ClassGuard && f.IsSet(now)
-		appliedBefore := keepsTargets && f.IsSet(was)
-		return isGuard && !appliedBefore
-	})
-}
-
-// blocksRequests reports whether a RoutePolicy uses its response as a guard, such as 403 for /metrics.
-func blocksRequests(spec *v1alpha1.RoutePolicySpec) bool {
-	return spec.Response != nil && spec.Response.Status >= http.StatusBadRequest && spec.Response.Status < http.StatusInternalServerError
+	return !listutil.Subset(api.GuardFields(o), api.GuardFields(stored))
 }
 
 const (

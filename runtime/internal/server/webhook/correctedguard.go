@@ -7,7 +7,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators"
 )
 
@@ -17,7 +17,7 @@ import (
 // withoutHiddenViolations removes the reported violations of the routes that the edit of a guard serves again, if they would also
 // have them without the RoutePolicy. Its deletion is never rejected, so this admits no further violation.
 func (w *workspace) withoutHiddenViolations(ctx context.Context, e Edit, r *translators.Result, found []snapshot.Diagnostic) ([]snapshot.Diagnostic, error) {
-	if !e.Update || !hasGuard(e.Object) {
+	if !e.Update || !api.HasGuard(e.Object) {
 		return found, nil
 	}
 	isServedAgain := map[snapshot.Ref]bool{}
@@ -41,10 +41,4 @@ func (w *workspace) withoutHiddenViolations(ctx context.Context, e Edit, r *tran
 	return slices.DeleteFunc(found, func(d snapshot.Diagnostic) bool {
 		return afterDeletion[problem.ViolationKeyOf(&d)] && mayBeHidden(d)
 	}), nil
-}
-
-func hasGuard(o *snapshot.Object) bool {
-	spec, isPolicy := o.Spec.(*v1alpha1.RoutePolicySpec)
-	isSetGuard := func(f v1alpha1.Field) bool { return f.Class == v1alpha1.ClassGuard && f.IsSet(spec) }
-	return isPolicy && slices.ContainsFunc(v1alpha1.Fields, isSetGuard)
 }
