@@ -8,8 +8,8 @@ import (
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/translators/internal/targets"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // Argo Rollouts sends testers to a canary by copying a rule under a new name, with a header match and only the canary's backend.
@@ -17,7 +17,7 @@ import (
 
 // originalLayers returns the policies of the rules of which the route's rule is such a copy. own are the layers of its own rule.
 func (p *pass) originalLayers(r *ir.Route, origin ir.Origin, own []layer) (layers []layer) {
-	hasOwnGuard := slices.ContainsFunc(own, func(l layer) bool { return targets.LimitsAccess(l.RoutePolicy) })
+	hasOwnGuard := slices.ContainsFunc(own, layer.rejectsStrangers)
 	hasRulePolicies := slices.ContainsFunc(p.byTarget[origin], func(a ir.Attachment) bool { return a.Section != "" })
 	if hasOwnGuard || !hasRulePolicies {
 		return nil
@@ -32,6 +32,10 @@ func (p *pass) originalLayers(r *ir.Route, origin ir.Origin, own []layer) (layer
 		}
 	}
 	return layers
+}
+
+func (l layer) rejectsStrangers() bool {
+	return l.Closed || slices.ContainsFunc(l.Guards, func(g ir.PolicyGuard) bool { return strength.CertainlyRejectsStrangers(g.Feature) })
 }
 
 // guardsFrom returns the guards that the route gets from a layer. A copy's own rate limit replaces those of its original.

@@ -8,6 +8,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // This file lets the package bypass move guards from one rule to another, without a knowledge of layers.
@@ -24,6 +25,8 @@ type RuleGuard struct {
 	ID GuardID
 	// OfWholeRule is false for a policy that only restricts paths.
 	OfWholeRule bool
+	// RejectsStrangers is set if the guard does so on the rule that Rules.Of was given, which can skip a part of a policy.
+	RejectsStrangers bool
 
 	layer   *layer
 	feature *ir.Feature
@@ -64,13 +67,18 @@ func (x Rules) Of(host *ir.VirtualHost, route *ir.Route) Rule {
 		isOfHost := l.level <= levelListener && l.level != levelNamespace
 		g := RuleGuard{ID: GuardID{Origin: l.Origin.Ref}, layer: &layers[i], OfWholeRule: guardsWholeRule(l.RoutePolicy)}
 		if !isOfHost && !r.Has(g.ID) && (g.OfWholeRule || len(g.RestrictedPaths()) > 0) {
+			g.RejectsStrangers = slices.ContainsFunc(route.Features, func(f *ir.Feature) bool {
+				return strength.CertainlyRejectsStrangers(f) && slices.Contains(f.Origins, l.Origin.Ref)
+			})
 			r.Guards = append(r.Guards, g)
 		}
 	}
 	for _, f := range route.Features {
 		isOfLayer := func(l layer) bool { return slices.Contains(f.Origins, l.Origin.Ref) }
 		if f.ControlsAccess() && !slices.ContainsFunc(layers, isOfLayer) {
-			r.Guards = append(r.Guards, RuleGuard{ID: GuardID{cmp.Or(f.Origins...), f.At}, feature: f, OfWholeRule: true})
+			g := RuleGuard{ID: GuardID{cmp.Or(f.Origins...), f.At}, feature: f, OfWholeRule: true}
+			g.RejectsStrangers = strength.CertainlyRejectsStrangers(f)
+			r.Guards = append(r.Guards, g)
 		}
 	}
 	if x.pass.lostAuthFilter(route) {

@@ -113,12 +113,13 @@ func (x overlapIndex) guardedFor(heir *rule, move *literalpath.Move) (positions 
 	return slices.Compact(positions)
 }
 
-// withGuardsOf narrows a group by the heir's rarest access guard. The heir inherits only from rules that have each of those.
+// withGuardsOf narrows a group by the heir's rarest guard that keeps strangers out. The heir inherits only from rules that have
+// each of those.
 func (x overlapIndex) withGuardsOf(heir *rule, group guardedGroup) []int {
 	rarest := x.guarded[group]
 	for _, g := range heir.Guards {
 		group.guardID = g.ID
-		if g.OfWholeRule && len(x.guarded[group]) < len(rarest) {
+		if g.RejectsStrangers && len(x.guarded[group]) < len(rarest) {
 			rarest = x.guarded[group]
 		}
 	}

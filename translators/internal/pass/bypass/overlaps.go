@@ -150,9 +150,9 @@ func (p *overlapPass) newRule(host *ir.VirtualHost, route *ir.Route) *rule {
 	return r
 }
 
-// inheritable returns the guards of a rule that an overlapping one gets, which is none if that has its own access guard.
+// inheritable returns the guards of a rule that an overlapping one gets, which is none if its own guard keeps strangers out.
 func (p *overlapPass) inheritable(heir, from *rule) (guards []attach.RuleGuard) {
-	isOwn := func(g attach.RuleGuard) bool { return g.OfWholeRule && !from.Has(g.ID) }
+	isOwn := func(g attach.RuleGuard) bool { return g.RejectsStrangers && !from.Has(g.ID) }
 	if slices.ContainsFunc(heir.Guards, isOwn) || !shareService(from.services, heir.services) {
 		return nil
 	}
