@@ -1,23 +1,26 @@
 package inventory
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // Guard is one guard of a route, for a comparison with another version of that route.
 type Guard struct {
 	// Name is that in Route.Guards, such as "jwt (optional)". The two lists of "addresses" have their field names.
 	Name string
-	// IsPrivate is set if the guard alone keeps the route from being public.
-	IsPrivate bool
+	// Strength is that of the guard alone.
+	Strength ir.GuardStrength
 	// Origins are the objects that configure the guard.
 	Origins []snapshot.Ref
 
 	kind     string
+	feature  *ir.Feature
 	settings []any
 	ranges   []ir.AddressRange
 }
@@ -29,18 +32,19 @@ func (g Guard) Equal(other Guard) bool {
 
 // IsContinuedBy reports whether next can be an edited version of g. A login that becomes optional is lost.
 func (g Guard) IsContinuedBy(next Guard) bool {
-	becomesOptional := g.IsPrivate && !next.IsPrivate
+	becomesOptional := g.Strength == ir.Login && next.Strength < ir.AllowList
 	return g.kind == next.kind && !becomesOptional
 }
 
-// MayBePublic is Route.MayBePublic for a route with these guards.
-func MayBePublic(g ir.Guards) bool {
-	// Address lists do not affect the access, and formatting a long one for each route would be slow.
-	g.Addresses = nil
-	g.Features = slices.DeleteFunc(slices.Clone(g.Features), func(f *ir.Feature) bool { return f.Addresses != nil })
-	var row Route
-	row.setGuards(g)
-	return row.MayBePublic()
+// IsWeakenedBy reports whether a result of strength.CertainWidenings is about this guard.
+func (g Guard) IsWeakenedBy(w strength.Weakening) bool {
+	switch w.Guard {
+	case strength.ClientCertificate:
+		return g.kind == "tls"
+	case strength.IPRules:
+		return g.kind == "ipAllow"
+	}
+	return g.feature == w.Feature
 }
 
 // Guards returns the guards of a route on a filter chain. The route is nil for a TCP chain.
@@ -48,11 +52,16 @@ func Guards(chain *ir.FilterChain, r *ir.Route) (all []Guard) {
 	add := func(kind string, only ir.Guards, origins []ir.Origin, settings ...any) {
 		var row Route
 		row.setGuards(only)
-		all = append(all, Guard{Name: row.Guards[0], IsPrivate: !row.MayBePublic(), Origins: origins, kind: kind, settings: settings})
+		all = append(all, Guard{Name: row.Guards[0], Strength: strength.OfAll(only), Origins: origins, kind: kind, settings: settings,
+			feature: cmp.Or(only.Features...)})
 	}
-	addList := func(field string, ranges []ir.AddressRange, origins []ir.Origin) {
+	addList := func(field string, only ir.AddressRules, origins []ir.Origin) {
+		ranges := only.Allow
+		if ranges == nil {
+			ranges = only.Deny
+		}
 		if len(ranges) > 0 {
-			all = append(all, Guard{Name: field, Origins: origins, kind: field, ranges: ranges})
+			all = append(all, Guard{Name: field, Strength: strength.OfAll(ir.Guards{Addresses: &only}), Origins: origins, kind: field, ranges: ranges})
 		}
 	}
 	g := ir.GuardsOf(chain, r)
@@ -71,8 +80,8 @@ func Guards(chain *ir.FilterChain, r *ir.Route) (all []Guard) {
 	}
 	for _, f := range features {
 		if f.Addresses != nil {
-			addList("ipAllow", f.Addresses.Allow, f.Origins)
-			addList("ipDeny", f.Addresses.Deny, f.Origins)
+			addList("ipAllow", ir.AddressRules{Allow: f.Addresses.Allow}, f.Origins)
+			addList("ipDeny", ir.AddressRules{Deny: f.Addresses.Deny}, f.Origins)
 			continue
 		}
 		kind, config := f.Config()

@@ -23,6 +23,9 @@ func (s *selection) hasRoute(r *ir.Route) bool { return s == nil || s.routes[r] 
 func (s *selection) hasTable(name string) bool { return s == nil || s.tables[name] }
 
 func (s *selection) add(r *ir.Route) {
+	if closesInFront(r) { // The open route stays the same node.
+		s.objects[first(r.Causes())] = true
+	}
 	if isUsers(r) {
 		s.objects[first(r.Origins)] = true
 		s.routes[r] = true

@@ -100,7 +100,7 @@ func TestFollowerVisitsOnlyTheRoutesThatCanDiffer(t *testing.T) {
 
 			// Another compiler shares no node with the first, so no route is skipped.
 			got, _ := json.Marshal(changes) // A Change has only plain fields.
-			want, _ := json.Marshal(Follow(old).Next(newRunningCompiler(t).compile(t, after), true).Settings)
+			want, _ := json.Marshal(Follow(old).Next(newRunningCompiler(t).compile(t, after), true, anyObject).Settings)
 			testenv.Equal(t, "result", string(got), string(want))
 		})
 	}
@@ -125,11 +125,13 @@ func TestFollowerKeepsTheStateOfANewOne(t *testing.T) {
 	} {
 		objects = applied(t, objects, step.edit, step.removed)
 		r := compiler.compile(t, objects)
-		f.Next(r, false)
+		f.Next(r, false, func(ref snapshot.Ref) bool { return objects.Get(ref.GroupKind(), ref.Namespace, ref.Name) != nil })
 		fresh := Follow(r)
 		if !reflect.DeepEqual(f.routes, fresh.routes) || !maps.Equal(f.publicObjects, fresh.publicObjects) {
 			t.Fatalf("after step %d: got %v and %v, want %v and %v", i, f.routes, f.publicObjects, fresh.routes, fresh.publicObjects)
 		}
 	}
-	testenv.Equal(t, "closed routes", len(f.beforeClosing), 0)
+	testenv.Equal(t, "closed routes", len(f.unserved), 0)
 }
+
+func anyObject(snapshot.Ref) bool { return true }

@@ -32,6 +32,8 @@ type placement struct {
 	// virtualHost is "" for a TCP filter chain.
 	virtualHost string
 	partner     *placement
+	// isPreempted is set if an earlier route closes all its requests, as after a typo in the target of its guard.
+	isPreempted bool
 }
 
 // pairKey has the properties that two placements must share.
@@ -76,7 +78,11 @@ func httpPlacements(l *ir.Listener, chain *ir.FilterChain, config *ir.RouteConfi
 	showing := &Describer{ShowValues: true}
 	served := map[*ir.Route]*servedRoute{} // Each virtual host has the routes for all hosts.
 	for _, v := range config.VirtualHosts {
+		closings := map[string][]*ir.Route{} // by the name of the open route
 		for _, r := range v.Routes {
+			if closesInFront(r) {
+				closings[r.Direct.Replaces.Name] = append(closings[r.Direct.Replaces.Name], r)
+			}
 			if !objects.hasRoute(r) || !isUsers(r) {
 				continue
 			}
@@ -84,7 +90,9 @@ func httpPlacements(l *ir.Listener, chain *ir.FilterChain, config *ir.RouteConfi
 				served[r] = &servedRoute{object: r.Origins[0], route: r, listener: l, chain: chain, table: config.Name, match: showing.Match(wholeMatch(r))}
 			}
 			for _, host := range slices.Compact(r.Match.HostsOn(v.Domains)) {
-				all = append(all, &placement{servedRoute: served[r], host: host, virtualHost: v.Name})
+				p := &placement{servedRoute: served[r], host: host, virtualHost: v.Name}
+				p.isPreempted = slices.ContainsFunc(closings[r.Name], func(closing *ir.Route) bool { return preempts(closing, r, host, v.Domains) })
+				all = append(all, p)
 			}
 		}
 	}

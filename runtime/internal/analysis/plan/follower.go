@@ -3,13 +3,14 @@ package plan
 import (
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
-	"github.com/chancery-gateway/chancery/runtime/internal/analysis/inventory"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/xdswrites"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // Follower compares the successive results of a gateway. It searches for no request and skips unchanged objects, so a gateway can
@@ -19,8 +20,7 @@ type Follower struct {
 	routes routeIndex
 	// publicObjects counts the objects that have a public route for each host.
 	publicObjects map[string]int
-	// beforeClosing has the last guards of each closed route. A team often deletes a login's Secret first, and its RoutePolicy next.
-	beforeClosing map[pairKey][]inventory.Guard
+	unserved      unservedRoutes
 }
 
 // Step is the difference between two results.
@@ -34,7 +34,7 @@ type Step struct {
 
 // Follow starts with a gateway's first result.
 func Follow(first *translators.Result) *Follower {
-	f := &Follower{last: first, routes: routeIndex{}, publicObjects: map[string]int{}, beforeClosing: map[pairKey][]inventory.Guard{}}
+	f := &Follower{last: first, routes: routeIndex{}, publicObjects: map[string]int{}, unserved: unservedRoutes{}}
 	placements := placementsOf(first.Program, nil)
 	f.routes.update(nil, placements)
 	f.countPublicHosts(nil, placements)
@@ -42,8 +42,8 @@ func Follow(first *translators.Result) *Follower {
 }
 
 // Next compares a result with the previous one. Only withShared compares the settings of listeners and the patches of translators,
-// which visits all of them.
-func (f *Follower) Next(r *translators.Result, withShared bool) Step {
+// which visits all of them. exists reports whether the input has an object, also if that is invalid or denied.
+func (f *Follower) Next(r *translators.Result, withShared bool, exists func(snapshot.Ref) bool) Step {
 	c := newComparer(f.last, r)
 	f.last = r
 	c.oldRoutes = f.routes
@@ -56,6 +56,7 @@ func (f *Follower) Next(r *translators.Result, withShared bool) Step {
 	settings := c.compare()
 	f.routes.update(c.oldPlacements, c.placements)
 	guards := f.compareGuards(c)
+	f.unserved.update(c, exists)
 	hosts := f.countPublicHosts(c.oldPlacements, c.placements)
 	for _, objects := range hosts {
 		for i, object := range objects {
@@ -103,21 +104,41 @@ func publicHosts(placements []*placement) map[string][]snapshot.Ref {
 	return objects
 }
 
-// isPublic reports whether a client without credentials can get content. A certificate's renewal does not publish its host.
-func (r *servedRoute) isPublic() bool {
-	if r.route != nil {
-		hasFixedContent := r.route.Direct != nil && r.route.Direct.Status < http.StatusMultipleChoices
-		hasContent := r.route.Forward != nil || hasFixedContent
-		if !hasContent || r.route.IsChallenge() {
+// isPublic reports whether a stranger can get content. A certificate's renewal does not publish its host.
+func (p *placement) isPublic() bool {
+	if r := p.route; r != nil {
+		hasFixedContent := r.Direct != nil && r.Direct.Status < http.StatusMultipleChoices
+		hasContent := r.Forward != nil || hasFixedContent
+		if !hasContent || r.IsChallenge() {
 			return false
 		}
 	}
-	return !r.rejectsAll() && inventory.MayBePublic(ir.GuardsOf(r.chain, r.route))
+	return !p.rejectsAll() && strength.MayAdmitStrangers(p.guards())
 }
 
-func (r *servedRoute) rejectsAll() bool {
-	if r.route == nil {
-		return access.ClosesConnections(r.chain)
+func (p *placement) rejectsAll() bool {
+	if p.route == nil {
+		return access.ClosesConnections(p.chain)
 	}
-	return r.route.Rejects()
+	return p.route.Rejects() || p.isPreempted
+}
+
+func (r *servedRoute) guards() ir.Guards { return ir.GuardsOf(r.chain, r.route) }
+
+// paths returns the match of the route, or an empty one for a TCP filter chain.
+func (r *servedRoute) paths() *ir.Match {
+	if r.route == nil {
+		return &ir.Match{}
+	}
+	return &r.route.Match
+}
+
+// closesInFront reports whether the evaluator has put the route before an open one, to close some or all of its requests.
+func closesInFront(r *ir.Route) bool { return r.Role == ir.RoleRejection && r.Direct.Replaces != nil }
+
+// preempts reports whether such a route takes all requests of r for a host of its virtual host.
+func preempts(closing, r *ir.Route, host string, domains []string) bool {
+	m := closing.Match
+	m.Headers = slices.DeleteFunc(slices.Clone(m.Headers), func(h ir.ValueMatch) bool { return h.Name == ir.HostHeader })
+	return m.Covers(&r.Match) && slices.Contains(closing.Match.HostsOn(domains), host)
 }

@@ -2,68 +2,61 @@ package plan
 
 import (
 	"cmp"
-	"maps"
 	"slices"
+	"sync"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/inventory"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 // The values of GuardChange.Change.
-const LostGuard, ChangedGuard, NewGuard = "lost", "changed", "new"
+const LostGuard, WeakenedGuard, ChangedGuard, NewGuard = "lost", "weakened", "changed", "new"
 
 // GuardChange is a guard that differs on one rule and listener of a route.
 type GuardChange struct {
 	Route         snapshot.Ref
 	Change, Guard string
-	// BecomesPublic is set for a lost guard if the route was not public before, and is now.
+	// BecomesPublic is set if the guard kept strangers out, and the route now admits them.
 	BecomesPublic bool
-	// Causes are the objects whose edit can have removed a lost guard, the most specific first.
+	// Causes are the objects whose edit can have removed or weakened the guard, the most specific first.
 	Causes []snapshot.Ref
 }
 
-// compareGuards compares the partners that c has paired.
+// Widens reports whether the guard is lost or weakened.
+func (g GuardChange) Widens() bool { return g.Change == LostGuard || g.Change == WeakenedGuard }
+
+// compareGuards compares each served placement with its last served version. A team often deletes a login's Secret first, and its
+// RoutePolicy next. Only the second edit opens the route.
 func (f *Follower) compareGuards(c *comparer) (changes []GuardChange) {
-	keyOf := func(p *placement) pairKey {
-		return pairKey{object: p.object, table: p.table, host: p.host, match: p.match}
-	}
-	closed := map[pairKey][]inventory.Guard{}
 	isCompared := map[[2]*servedRoute]bool{} // Many hosts can share a route.
 	openings := c.openings()
 	for _, p := range c.placements {
+		if p.rejectsAll() {
+			continue
+		}
 		before := cmp.Or(p.partner, openings[p])
+		if before == nil || before.rejectsAll() {
+			before = f.unserved.lastVersionOf(cmp.Or(before, p))
+		}
 		if before == nil {
 			continue
 		}
 		pair := [2]*servedRoute{before.servedRoute, p.servedRoute}
 		isUnchanged := p.route == before.route && p.chain == before.chain
-		isKnown := isUnchanged || isCompared[pair]
-		if isKnown && !p.rejectsAll() {
+		if isUnchanged || isCompared[pair] {
 			continue
 		}
 		isCompared[pair] = true
-		old := f.beforeClosing[keyOf(before)]
-		if !before.rejectsAll() {
-			old = inventory.Guards(before.chain, before.route)
-		}
-		if p.rejectsAll() {
-			closed[keyOf(p)] = old
-			continue
-		}
-		for _, change := range guardChanges(old, inventory.Guards(p.chain, p.route)) {
+		for _, change := range guardChanges(before, p) {
 			change.Route = c.now.written(p.object)
-			if change.Change == LostGuard {
-				change.BecomesPublic = change.BecomesPublic && p.isPublic()
+			if change.Widens() {
 				change.Causes = append(slices.Clip(change.Causes), change.Route)
 			}
 			changes = append(changes, change)
 		}
 	}
-	for _, p := range c.oldPlacements {
-		delete(f.beforeClosing, keyOf(p))
-	}
-	maps.Copy(f.beforeClosing, closed)
 	return changes
 }
 
@@ -98,17 +91,24 @@ func (c *comparer) openings() map[*placement]*placement {
 }
 
 // guardChanges ignores a guard that only moves to another object.
-func guardChanges(old, now []inventory.Guard) (changes []GuardChange) {
+func guardChanges(before, p *placement) (changes []GuardChange) {
+	old, now := inventory.Guards(before.chain, before.route), inventory.Guards(p.chain, p.route)
+	widenings := sync.OnceValue(func() []strength.Weakening { return strength.CertainWidenings(before.guards(), p.guards(), p.paths()) })
 	added := slices.DeleteFunc(slices.Clone(now), func(g inventory.Guard) bool { return slices.ContainsFunc(old, g.Equal) })
 	for _, g := range old {
-		switch i := slices.IndexFunc(added, g.IsContinuedBy); {
-		case slices.ContainsFunc(now, g.Equal):
-		case i >= 0:
-			changes = append(changes, GuardChange{Change: ChangedGuard, Guard: added[i].Name})
-			added = slices.Delete(added, i, i+1)
-		default:
-			changes = append(changes, GuardChange{Change: LostGuard, Guard: g.Name, BecomesPublic: g.IsPrivate, Causes: g.Origins})
+		if slices.ContainsFunc(now, g.Equal) {
+			continue
 		}
+		change := GuardChange{Change: LostGuard, Guard: g.Name, Causes: g.Origins}
+		if i := slices.IndexFunc(added, g.IsContinuedBy); i >= 0 {
+			change = GuardChange{Change: ChangedGuard, Guard: added[i].Name}
+			if slices.ContainsFunc(widenings(), g.IsWeakenedBy) {
+				change = GuardChange{Change: WeakenedGuard, Guard: g.Name, Causes: slices.Concat(added[i].Origins, g.Origins)}
+			}
+			added = slices.Delete(added, i, i+1)
+		}
+		change.BecomesPublic = change.Widens() && g.Strength >= ir.AllowList && p.isPublic()
+		changes = append(changes, change)
 	}
 	for _, g := range added {
 		changes = append(changes, GuardChange{Change: NewGuard, Guard: g.Name})

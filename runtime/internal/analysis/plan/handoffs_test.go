@@ -81,7 +81,7 @@ func TestHandoffsFollowTheRequests(t *testing.T) {
 		if got := fields(Compare(old, now)); got != "servedBy[] true matches[path /b] true " {
 			t.Errorf("got %s", got)
 		}
-		if got := fields(Follow(old).Next(now, true).Settings); got != "matches[path /b] true " {
+		if got := fields(Follow(old).Next(now, true, anyObject).Settings); got != "matches[path /b] true " {
 			t.Errorf("without handoffs, got %s", got)
 		}
 	})

@@ -241,7 +241,11 @@ func (c *comparison) cause() string {
 func (c *comparison) compareRoutes(f *plan.Follower) {
 	c.resources = changedResources(c.old.result.Resources, c.now.result.Resources)
 	withShared := c.cause() == Platform && len(c.resources) > 0
-	c.step = f.Next(c.now.result, withShared)
+	c.step = f.Next(c.now.result, withShared, c.existsNow)
+}
+
+func (c *comparison) existsNow(ref snapshot.Ref) bool {
+	return c.now.input.Get(ref.GroupKind(), ref.Namespace, ref.Name) != nil || isUnreadable(c.now.input, ref)
 }
 
 // describe returns false for a step without an effect, such as a new Service that no route uses, or the rotation of JWT keys.

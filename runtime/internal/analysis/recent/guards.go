@@ -15,7 +15,7 @@ import (
 // lostGuardsPeriod lets a new leader write the Event for an edit that was made during its election.
 const lostGuardsPeriod = 10 * time.Minute
 
-// LostGuards is the content of the Event for an object whose edit has removed guards.
+// LostGuards is the content of the Event for an object whose edit has removed or weakened guards.
 type LostGuards struct {
 	Time time.Time
 	// Object is the version after the edit, or the last one of a deleted object.
@@ -53,9 +53,9 @@ func (r routesByText) routes(text string) []snapshot.Ref {
 	return slices.Compact(slices.SortedFunc(slices.Values(r[text]), snapshot.Ref.Compare))
 }
 
-// guards lists the lost guards first.
+// guards lists the lost and weakened guards first.
 func (c *comparison) guards() (lines Excerpt) {
-	for _, change := range []string{plan.LostGuard, plan.ChangedGuard, plan.NewGuard} {
+	for _, change := range []string{plan.LostGuard, plan.WeakenedGuard, plan.ChangedGuard, plan.NewGuard} {
 		if change == plan.ChangedGuard && len(c.edits) == 0 {
 			continue // The gateway has fetched an issuer's keys or URLs.
 		}
@@ -86,7 +86,7 @@ func (c *comparison) lostGuards() (all []LostGuards) {
 	}
 	byObject := map[*snapshot.Object]routesByText{}
 	for _, g := range c.step.Guards {
-		if g.Change != plan.LostGuard {
+		if !g.Widens() {
 			continue
 		}
 		o := c.object(c.causeOf(g, isEdited))

@@ -48,6 +48,9 @@ func TestChangeHasItsGuardsAndPublicHosts(t *testing.T) {
 	login := []string{keys("shop"), onShop("login", apiKey)}
 	const lostLogin = "lost guard apiKey, now public: HTTPRoute/shop/web"
 	const opened = lostLogin + " | new public hosts: shop.test"
+	const openedList = "weakened guard ipAllow, now public: HTTPRoute/shop/web"
+	misdirected := strings.Replace(login[1], "name: web", "name: wbe", 1)
+	closingPolicy := objecttest.Manifest("Policy", "edge/none", denyShop)
 	mapping := func(spec string) string {
 		return objecttest.Manifest("Mapping", "wiki/m", "hostname: m.test, prefix: /, service: web"+spec)
 	}
@@ -81,14 +84,32 @@ func TestChangeHasItsGuardsAndPublicHosts(t *testing.T) {
 		"another team edits too": {login, [][]string{{"!" + login[1], route("blog", "g", "/new")}},
 			opened, "RoutePolicy/shop/login " + lostLogin},
 		"a login moves to another policy": {login, [][]string{{"!" + login[1], onShop("other", apiKey)}}, "", ""},
-		"a login becomes optional": {login, [][]string{{onShop("login", apiKey+", skipAuthenticationFrom: [10.0.0.0/8]")}},
+		"a login is skipped for some": {login, [][]string{{onShop("login", apiKey+", skipAuthenticationFrom: [10.0.0.0/8]")}},
+			"weakened guard apiKey: HTTPRoute/shop/web", "RoutePolicy/shop/login weakened guard apiKey: HTTPRoute/shop/web"},
+		"a typo in the target": {login, [][]string{{misdirected}}, "", ""},
+		"a typo in the target, and then no policy": {login, [][]string{{misdirected}, {"!" + misdirected}},
+			opened, "RoutePolicy/shop/login " + lostLogin},
+		"a typo in the target is corrected": {login, [][]string{{misdirected}, login}, "", ""},
+		"a login is deleted while its route is denied": {login, [][]string{{closingPolicy}, {"!" + login[1]}, {"!" + closingPolicy}},
+			opened, "Policy/edge/none lost guard apiKey, now public: 1 route of other teams"},
+		"a denied route returns with its login": {login, [][]string{{closingPolicy}, {"!" + closingPolicy}}, "", ""},
+		"a rotated key":                         {login, [][]string{{strings.Replace(login[0], "key-1", "key-2", 1)}}, "", ""},
+		"an allowlist for everyone": {[]string{onShop("ip", "ipAllow: [10.0.0.0/8]")}, [][]string{{onShop("ip", "ipAllow: [0.0.0.0/0]")}},
+			openedList + " | new public hosts: shop.test", "RoutePolicy/shop/ip " + openedList},
+		"a stricter allowlist": {[]string{onShop("ip", "ipAllow: [10.0.0.0/8]")}, [][]string{{onShop("ip", "ipAllow: [10.0.0.0/9]")}},
+			"changed guard ipAllow: HTTPRoute/shop/web", ""},
+		"a shorter deny list": {[]string{onShop("ip", "ipDeny: [10.0.0.1, 10.0.0.2]")}, [][]string{{onShop("ip", "ipDeny: [10.0.0.1]")}},
+			"changed guard ipDeny: HTTPRoute/shop/web", ""},
+		"a higher rate limit": {[]string{onShop("limit", "localRateLimit: {requests: 1, unit: Second}")},
+			[][]string{{onShop("limit", "localRateLimit: {requests: 2, unit: Second}")}}, "changed guard localRateLimit: HTTPRoute/shop/web", ""},
+		"a login becomes optional": {login, [][]string{{onShop("login", apiKey+", skipAuthenticationFrom: [0.0.0.0/0]")}},
 			lostLogin + " | new guard apiKey (optional): HTTPRoute/shop/web | new public hosts: shop.test", "RoutePolicy/shop/login " + lostLogin},
 		"a login becomes required": {[]string{login[0], onShop("login", apiKey+", skipAuthenticationFrom: [10.0.0.0/8]")}, [][]string{login},
 			"changed guard apiKey: HTTPRoute/shop/web", ""},
 		"a route's new name escapes its policy": {login,
-			[][]string{{"!" + route("shop", "g", "/"), strings.Replace(route("shop", "g", "/"), "name: web", "name: new", 1)}},
+			[][]string{{"!" + route("shop", "g", "/"), strings.Replace(route("shop", "g", "/"), "name: web", "name: new", 1)}, {"!" + login[1]}},
 			"lost guard apiKey, now public: HTTPRoute/shop/new | new public hosts: shop.test",
-			"HTTPRoute/shop/new lost guard apiKey, now public: HTTPRoute/shop/new"},
+			"RoutePolicy/shop/login lost guard apiKey, now public: HTTPRoute/shop/new"},
 		"a login is deleted with a new host": {[]string{keys("wiki"), onWiki}, [][]string{{"!" + onWiki, movedWiki}},
 			lostWiki + " | new public hosts: new.test", "RoutePolicy/wiki/login " + lostWiki},
 		"a login is deleted with a new host and path": {[]string{keys("wiki"), onWiki},
@@ -104,9 +125,10 @@ func TestChangeHasItsGuardsAndPublicHosts(t *testing.T) {
 		"a guarded route's path": {[]string{login[0], onShop("login", apiKey+", localRateLimit: {requests: 5, unit: Second}")},
 			[][]string{{route("shop", "g", "/new")}}, "", ""},
 		"one of two address lists": {[]string{onShop("ip", "ipAllow: [10.0.0.0/8], ipDeny: [10.0.0.1]")}, [][]string{{onShop("ip", "ipDeny: [10.0.0.1]")}},
-			"lost guard ipAllow: HTTPRoute/shop/web", "RoutePolicy/shop/ip lost guard ipAllow: HTTPRoute/shop/web"},
+			"lost guard ipAllow, now public: HTTPRoute/shop/web | new public hosts: shop.test",
+			"RoutePolicy/shop/ip lost guard ipAllow, now public: HTTPRoute/shop/web"},
 		"a longer address list": {[]string{onShop("ip", "ipAllow: [10.0.0.0/8]")}, [][]string{{onShop("ip", "ipAllow: [10.0.0.0/8, 192.0.2.1]")}},
-			"changed guard ipAllow: HTTPRoute/shop/web", ""},
+			"weakened guard ipAllow: HTTPRoute/shop/web", "RoutePolicy/shop/ip weakened guard ipAllow: HTTPRoute/shop/web"},
 		"the platform's policy names no team's route": {[]string{onGateway("ipDeny: [10.0.0.1]")}, [][]string{{"!" + onGateway("ipDeny: [10.0.0.1]")}},
 			"lost guard ipDeny: " + allRoutes, "RoutePolicy/edge/all lost guard ipDeny: 3 routes of other teams"},
 		"a deleted AuthService": {append([]string{auth}, emissary...), [][]string{{"!" + auth}},
