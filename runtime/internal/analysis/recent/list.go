@@ -258,7 +258,7 @@ func (l List) Write(out io.Writer) error {
 	w := tabwriter.NewWriter(&table, 0, 0, 2, ' ', 0)
 	changes := l.Newest(10)
 	for _, c := range changes {
-		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", c.Time.UTC().Format(time.TimeOnly), c.Age(), c.Authors(), c.Title())
+		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", c.Time.UTC().Format(time.DateTime), c.Age(), c.Authors(), c.Title())
 	}
 	if err := w.Flush(); err != nil {
 		return err

@@ -3,6 +3,7 @@ package page
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/recent"
 )
@@ -20,4 +21,11 @@ func TestChangeLinksAllItsRoutes(t *testing.T) {
 	expectText(t, s, "?", "- RoutePolicy/chancery/login lost guard jwt: HTTPRoute/blog/web", "118 more", "!r119")
 	expectText(t, s, "?view=changes", "HTTPRoute/blog/web", "111 more", "HTTPRoute/shop/r119")
 	expectText(t, s, "?view=changes&tenant=shop", "lost guard jwt: HTTPRoute/shop/r0", "HTTPRoute/shop/r119", "!HTTPRoute/blog")
+}
+
+func TestChangeHasItsDate(t *testing.T) {
+	t.Parallel()
+	s := site(t)
+	s.RecentChanges.Changes = []recent.Change{{Time: time.Date(2027, 1, 4, 14, 32, 15, 0, time.UTC)}}
+	expectText(t, s, "?", "2027-01-04 14:32:15")
 }

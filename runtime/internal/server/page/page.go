@@ -92,6 +92,7 @@ var shape = sync.OnceValue(func() *template.Template {
 		"list":  func(all []string) string { return strings.Join(all, ", ") },
 		"short": func(digest string) string { d := strings.TrimPrefix(digest, "sha256:"); return d[:min(12, len(d))] },
 		"age":   func(t time.Time) string { return time.Since(t).Round(time.Second).String() },
+		"day":   func(t time.Time) string { return t.UTC().Format(time.DateOnly) },
 		"clock": func(t time.Time) string { return t.UTC().Format("15:04:05") },
 		"date":  func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 MST") },
 	}).Parse(strings.TrimSpace(grid.Template) + parts + markup))
