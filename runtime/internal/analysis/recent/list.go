@@ -56,6 +56,8 @@ type Item struct {
 	Routes []Item `json:"routes,omitempty"`
 	// SameRoutes stands for the Routes of the previous item. One RoutePolicy can change many settings of thousands of routes.
 	SameRoutes bool `json:"same_routes,omitempty"`
+	// Widens marks an effect that admits more clients, such as a lost guard.
+	Widens bool `json:"widens,omitempty"`
 
 	// WithoutCounts is the Text of a setting for a tenant.
 	WithoutCounts string `json:"-"`
@@ -135,30 +137,39 @@ func (c Change) Title() string {
 	return c.Objects.String()
 }
 
+// Widens reports whether an effect of the change admits more clients.
+func (c Change) Widens() bool {
+	return slices.ContainsFunc(c.Guards.First, func(item Item) bool { return item.Widens })
+}
+
 // Effect is one line of a change: a text, and the list that follows it.
 type Effect struct {
 	Text string
 	Excerpt
 	ListsRoutes bool
+	// Widens is that of the line's Item.
+	Widens bool
 }
 
 // Effects returns one line for each kind of effect, for each guard, and for each of the first settings.
 func (c Change) Effects(settings int) (lines []Effect) {
 	add := func(verb string, e Excerpt, listsRoutes bool) {
 		if len(e.First) > 0 {
-			lines = append(lines, Effect{verb, e, listsRoutes})
+			lines = append(lines, Effect{Text: verb, Excerpt: e, ListsRoutes: listsRoutes})
 		}
 	}
 	addEach := func(items []Item) {
 		for _, item := range items {
+			line := Effect{Text: item.Text, Widens: item.Widens}
 			switch {
 			case item.SameRoutes:
-				lines = append(lines, Effect{Text: item.Text + ": the same routes"})
-			case item.Routes == nil: // a setting of listeners
-				lines = append(lines, Effect{Text: item.Text})
-			default:
-				add(item.Text+":", Excerpt{First: item.Routes}, true)
+				line.Text += ": the same routes"
+			case len(item.Routes) > 0: // A setting of listeners has none.
+				line.Text += ":"
+				line.First = item.Routes
+				line.ListsRoutes = true
 			}
+			lines = append(lines, line)
 		}
 	}
 	addEach(c.Guards.First)
@@ -228,26 +239,29 @@ func (l List) ForTenant(tenant string) List {
 		if isAuthor && len(c.Teams) == 1 && c.Cause == Team {
 			own.Drains = c.Drains
 		}
-		if len(own.Objects.First) > 0 {
+		if len(own.Objects.First) > 0 || own.Widens() {
 			changes = append(changes, own)
 		}
 	}
 	return List{Since: l.Since, Changes: changes}
 }
 
-// Newest returns at most n changes. They include the newest one of the platform, however many changes of teams follow it.
-func (l List) Newest(n int) []Change {
-	if len(l.Changes) <= n {
-		return l.Changes
+// Newest returns n changes, and every older one that widens access. The n include the newest one of the platform, however many
+// changes of teams follow it.
+func (l List) Newest(n int) (newest []Change) {
+	ofPlatform := slices.IndexFunc(l.Changes, func(c Change) bool { return c.Cause == Platform })
+	if ofPlatform >= n {
+		n-- // The platform's change takes the last place.
 	}
-	newest := slices.Clone(l.Changes[:n])
-	if i := slices.IndexFunc(l.Changes, func(c Change) bool { return c.Cause == Platform }); i >= n {
-		newest[n-1] = l.Changes[i]
+	for i, c := range l.Changes {
+		if i < n || i == ofPlatform || c.Widens() {
+			newest = append(newest, c)
+		}
 	}
 	return newest
 }
 
-// Write prints the ten newest changes.
+// Write prints the ten newest changes, and the older ones that widen access.
 func (l List) Write(out io.Writer) error {
 	fmt.Fprintf(out, "recent changes (this replica, since %s)\n", l.Since.UTC().Format("2006-01-02 15:04 MST"))
 	if len(l.Changes) == 0 {

@@ -11,8 +11,9 @@ const settingsShown, unfoldedItems = 5, 10
 
 // changeLine is a text, followed by a list of routes or other items. Only routes have a link.
 type changeLine struct {
-	Text  string
-	Items someLinks
+	Text   string
+	Items  someLinks
+	Widens bool
 }
 
 // ChangeLines returns the edited objects of a change, followed by its effects.
@@ -39,7 +40,7 @@ func (v *view) ChangeLines(c recent.Change) (lines []changeLine) {
 			list.Folded = items[len(list.Shown):]
 			list.More = len(list.Folded)
 		}
-		lines = append(lines, changeLine{effect.Text, list})
+		lines = append(lines, changeLine{effect.Text, list, effect.Widens})
 	}
 	return lines
 }
