@@ -198,7 +198,7 @@ func compose(s State, q url.Values) *view {
 	v.FirstPolicies = head(policies, summaryPolicies)
 	v.Grid = v.teamGrid(policies)
 	v.Matched = v.listMatched(policies)
-	v.ModuleRows = cut(v, "modules", translatorRows(s.Modules))
+	v.ModuleRows = cut(v, "modules", translatorRows(s.Modules, s.Findings))
 	v.addNodeRows()
 	v.addChanges()
 	if s.Result == nil || s.Result.Program == nil {

@@ -101,7 +101,7 @@ func keptRevisionsOf(diagnostics []snapshot.Diagnostic) keptRevisions {
 	kept := keptRevisions{map[snapshot.Ref]bool{}, map[string]bool{}}
 	for _, d := range diagnostics {
 		switch {
-		case d.Code != engine.CodeLastKnownGood:
+		case !keepsPrevious(d.Code):
 		case d.Object.Name != "":
 			kept.objects[d.Object] = true
 		case d.Position.File != "":
@@ -109,6 +109,14 @@ func keptRevisionsOf(diagnostics []snapshot.Diagnostic) keptRevisions {
 		}
 	}
 	return kept
+}
+
+// keepsPrevious reports whether the policy engine or a source has rejected an edit in favor of the previous revision. c may be nil.
+func keepsPrevious(c *snapshot.Code) bool {
+	if c == nil {
+		return false
+	}
+	return c == engine.CodeLastKnownGood || c.Class == snapshot.Retained
 }
 
 // link returns the URL of the errors in a policy's rejected edit, or "" if it has none.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/modules"
+	"github.com/chancery-gateway/chancery/snapshot"
 )
 
 // translatorRow is a translator with its states. It can have several, as when an edit of a failing version is rejected.
@@ -19,16 +20,22 @@ type translatorRow struct {
 type translatorState struct{ Class, Name, Why string }
 
 // translatorRows lists the translators. Those with a problem come first.
-func translatorRows(reports []modules.Report) (rows []translatorRow) {
+func translatorRows(reports []modules.Report, diagnostics []snapshot.Diagnostic) (rows []translatorRow) {
+	kept := keptRevisionsOf(diagnostics)
 	for _, r := range reports {
 		row := translatorRow{Report: r, States: problemsOf(r)}
+		ref, hasObject := r.Translator()
+		// An edit that breaks the YAML never reaches the translator, so its report has no candidate.
+		if hasObject && kept.objects[ref] {
+			row.States = append(row.States, translatorState{"error", "edit rejected", "The manifest is invalid. The previous version stays active."})
+		}
 		switch {
 		case row.States != nil:
 			row.Diagnostics = link(url.Values{"view": {"findings"}, "q": {"translator " + r.Name}})
 		case r.Live != nil:
 			row.States = []translatorState{{Class: "good", Name: "live"}}
 		}
-		if ref, hasObject := r.Translator(); hasObject && r.Live != nil && !r.ChangesNothing {
+		if hasObject && r.Live != nil && !r.ChangesNothing {
 			row.Changes = objectLink(ref)
 		}
 		rows = append(rows, row)
