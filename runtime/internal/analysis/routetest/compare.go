@@ -23,7 +23,7 @@ func (p *Predictor) compare(e *Expectation, prediction *Prediction) (result stri
 	for _, candidate := range prediction.cases {
 		now, s := p.compareCase(e, candidate)
 		if result != "" && now != result {
-			return undecided, nil, prediction.addressDependence()
+			return undecided, nil, p.addressDependence(prediction)
 		}
 		// If all cases fail, the one that passes the most guards shows the author's mistake.
 		if result == "" || s.rejectedBy == "" || deciding.byAddress {
@@ -34,10 +34,10 @@ func (p *Predictor) compare(e *Expectation, prediction *Prediction) (result stri
 }
 
 // addressDependence returns an unknown result that names a guard which treats addresses differently.
-func (p *Prediction) addressDependence() *share {
-	all := slices.Concat(p.cases...)
+func (p *Predictor) addressDependence(prediction *Prediction) *share {
+	all := slices.Concat(prediction.cases...)
 	s := all[max(0, slices.IndexFunc(all, func(s share) bool { return s.by.Name != "" }))]
-	s.response = response{unknown: unknownResponse, by: s.by, at: s.at, reason: "the result depends on the client's address, " + missingAddress}
+	s.response = response{unknown: unknownResponse, by: s.by, at: s.at, reason: "the result depends on the client's address, " + p.missingAddress()}
 	return &s
 }
 

@@ -24,6 +24,9 @@ import (
 
 // Predictor predicts requests on one compiled result.
 type Predictor struct {
+	// AddressHelp explains how to give the client's address. The default is for the command line.
+	AddressHelp string
+
 	result  *translators.Result
 	program *ir.Program
 	index   *simulator.Index
@@ -202,7 +205,7 @@ func (p *Predictor) unseen(t *simulator.Trace) *response {
 		}
 	}
 	if t.ComparesClient && t.Request.Client == "" {
-		return &response{unknown: unknownRoute, reason: "a route matches the client's address, " + missingAddress}
+		return &response{unknown: unknownRoute, reason: "a route matches the client's address, " + p.missingAddress()}
 	}
 	return nil
 }
@@ -218,7 +221,9 @@ func describeGap(g input.Gap, host string) string {
 	return fmt.Sprintf("%s was not checked, and could serve %s: %s (%s; or accept that with --allow-unchecked %[1]s)", name, host, g.Message, g.Help)
 }
 
-const missingAddress = "which is not given; set clientAddress in a test, or pass --client-address to explain"
+func (p *Predictor) missingAddress() string {
+	return "which is not given; " + cmp.Or(p.AddressHelp, "set clientAddress in a test, or pass --client-address to explain")
+}
 
 // sharesOf returns the results of an outcome. decision is nil if the request passes all guards.
 func (p *Predictor) sharesOf(o *simulator.Outcome, decision *response) (shares []share) {

@@ -27,7 +27,7 @@ type Verdict struct {
 func (p *Predictor) Verdict(prediction *Prediction) *Verdict {
 	shares := prediction.cases[0]
 	if len(prediction.cases) > 1 {
-		shares = []share{*prediction.addressDependence()}
+		shares = []share{*p.addressDependence(prediction)}
 	}
 	deciding := slices.MaxFunc(shares, func(a, b share) int {
 		return cmp.Or(cmp.Compare(a.unknown, b.unknown), cmp.Compare(a.percent, b.percent))

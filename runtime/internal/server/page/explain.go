@@ -69,7 +69,9 @@ func (v *view) answer() {
 	}
 	r.HideValues = true
 	explainer := serving.NewExplainer(s)
-	result, err := routetest.NewPredictor(s, nil).Explain(request, r, explainer)
+	predictor := routetest.NewPredictor(s, nil)
+	predictor.AddressHelp = `fill in the field "Client address"`
+	result, err := predictor.Explain(request, r, explainer)
 	if err != nil {
 		a.Problem = err.Error()
 		return

@@ -186,6 +186,7 @@ func compose(s State, q url.Values) *view {
 	s.Findings = withSalvagedNames(s.Findings)
 	v := &view{State: s, View: viewOf(q), Ask: read(q), query: q,
 		Tenant: q.Get("tenant"), Query: strings.TrimSpace(q.Get("q")), Host: strings.ToLower(strings.TrimSpace(q.Get("host")))}
+	v.Host = cmp.Or(hostOfURL(v.Host), v.Host)
 	v.OnlyPublic = q.Get("access") == "public"
 	v.tenant.name = v.Tenant
 	if s.Result != nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -83,8 +84,12 @@ func (v *view) selectsRoute(r route) bool {
 	if v.OnlyPublic && !r.IsPublic {
 		return false
 	}
-	if !v.tenant.selects(r.origins...) || !v.selectsHost(r.Host) {
+	if !v.tenant.selects(r.origins...) || !hasHost(r.Host, v.Host) {
 		return false
+	}
+	// The path of a URL does not narrow the list: /cart/7 can be served by a prefix or a regular expression.
+	if host := hostOfURL(v.Query); host != "" {
+		return hasHost(r.Host, host)
 	}
 	texts := slices.Concat([]string{r.Host, r.Path, r.Access, r.Tenant, r.Owner}, r.Backends, r.Guards)
 	for _, o := range r.origins {
@@ -93,16 +98,33 @@ func (v *view) selectsRoute(r route) bool {
 	return has(v.Query, texts...)
 }
 
-// selectsHost reports whether one of a row's host names contains the filter, or is a wildcard for it. The filter's port does not
+// hasHost reports whether one of a row's host names contains the filter, or is a wildcard for it. The filter's port does not
 // count, because users copy it from a URL, and still look for all routes of the name.
-func (v *view) selectsHost(names string) bool {
-	wanted := hostname.WithoutPort(v.Host)
+func hasHost(names, filter string) bool {
+	wanted := hostname.WithoutPort(filter)
 	for name := range strings.SplitSeq(names, ", ") {
 		if strings.Contains(name, wanted) || hostname.Covers(hostname.WithoutPort(name), wanted) {
 			return true
 		}
 	}
 	return false
+}
+
+// hostOfURL returns the host of an absolute URL, or "" for another text.
+func hostOfURL(text string) string {
+	u, err := url.Parse(text)
+	if err != nil {
+		return ""
+	}
+	return strings.ToLower(u.Host)
+}
+
+// ExplainLink returns the link that explains the URL in the search, or "" if the search is not a URL.
+func (v *view) ExplainLink() string {
+	if hostOfURL(v.Query) == "" {
+		return ""
+	}
+	return link(url.Values{"url": {v.Query}, "tenant": {v.Tenant}}) + "#ask"
 }
 
 // selectedHosts returns the hosts with their routes that pass the filters. The hosts with a failing route come first.

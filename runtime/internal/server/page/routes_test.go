@@ -46,11 +46,14 @@ func TestRouteFilters(t *testing.T) {
 		mapping("app/moved", "prefix: /moved/, service: other.test, host_redirect: true"),
 		mapping("app/invalid", "prefix: /pay/, service: pay, tls: missing"))
 	for query, want := range map[string][]string{
-		"":                            {"Public routes: 2 of 7", "authenticated authService", "tcp:5432 public"},
-		"access=public":               {"app/open", "app/db", "unknown error CH-", "!app/login", "!app/moved", "!app/wide"},
-		"host=a.wide.test:8080":       {"Mapping/app/wide", "!app/open"},
-		"host=wide.test&q=authServic": {"Mapping/app/wide", "!app/db"},
-		"access=public&q=login":       {"No routes match the filter."},
+		"":                                    {"Public routes: 2 of 7", "authenticated authService", "tcp:5432 public"},
+		"access=public":                       {"app/open", "app/db", "unknown error CH-", "!app/login", "!app/moved", "!app/wide"},
+		"host=a.wide.test:8080":               {"Mapping/app/wide", "!app/open"},
+		"host=wide.test&q=authServic":         {"Mapping/app/wide", "!app/db"},
+		"q=https://A.wide.test:8443/cart?x=1": {"Mapping/app/wide", "!app/open", "Explain this request"},
+		"host=https://a.wide.test/cart":       {"Mapping/app/wide", "!app/open"},
+		"q=Mapping/app/open":                  {"Public routes: 1 of 1", "!Explain this request"},
+		"access=public&q=login":               {"No routes match the filter."},
 	} {
 		expectText(t, s, "?view=routes&"+query, want...)
 	}

@@ -1,0 +1,26 @@
+package page
+
+import (
+	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
+)
+
+// officeSite admits only the office's addresses.
+func officeSite(t *testing.T) State {
+	return site(t, mapping("app/web", "prefix: /, service: web"),
+		objecttest.Manifest("Module", "default/ambassador", "config: {ip_allow: [{remote: 192.0.2.0/24}]}"))
+}
+
+func TestUndecidedRequestNamesTheFormField(t *testing.T) {
+	t.Parallel()
+	expectText(t, officeSite(t), "?url=http://shop.test:8080/", "undecided", `fill in the field "Client address"`, "!--client-address")
+}
+
+func TestUnknownPolicyHasNoCounts(t *testing.T) {
+	t.Parallel()
+	s := site(t)
+	s.Policies = []Policy{{ID: "slow", Status: "accepted"}}
+	expectText(t, s, "?policy=slo", `There is no policy "slo".`, "!0 failing")
+	expectText(t, s, "?policy=slow", "Policy slow: 0 failing", "!There is no policy")
+}
