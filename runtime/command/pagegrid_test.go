@@ -104,7 +104,7 @@ func TestPageOfAHundredTeams(t *testing.T) {
 		"object=Mapping/team-7/r1":                 {"team-7.team-7:" + port, "30 of 30"},
 		"policy=slow&result=skipped&tenant=team-7": {"Policy slow: 1 skipped", "Mapping/team-7/r29"},
 		"tenant=team-7":                            {"29 of 30 served", "22 passing 7 failing 1 skipped", "anna 2099-01-01"},
-		"url=team-7.test/r28/&client=198.51.100.1": {"Verdict: status 403, rejected by addresses"},
+		"url=team-7.test/r28/&client=198.51.100.1": {"Verdict: status 403, rejected by ipAllow"},
 		"url=team-7.test/r28/&client=192.0.2.1":    {"Verdict: reaches team-7.team-7"},
 	} {
 		visit(query)

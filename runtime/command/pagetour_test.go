@@ -127,7 +127,7 @@ func TestPageListsThePublicRoutesOfTheCommand(t *testing.T) {
 		objecttest.Manifest("RoutePolicy", "music/login", "targetSelectors: [{kinds: [HTTPRoute]}], jwt: {optional: true, "+jwt+"}"),
 	}, "\n---\n"))
 	p.await("view=routes", routeRows, "authenticated jwt store.books:80 books books@example.com HTTPRoute/books/store",
-		"public jwt (optional) store.music:80 music music@example.com HTTPRoute/music/store", "public addresses allow 127.0.0.0/8")
+		"public jwt (optional) store.music:80 music music@example.com HTTPRoute/music/store", "public ipAllow allow 127.0.0.0/8")
 	p.expectValue(`document.documentElement.outerHTML.includes("s3cret")`, "false")
 	p.Eval(`document.forms[0].access.click(); document.forms[0].querySelector("button").click()`)
 	p.WaitFor("access=public")

@@ -79,7 +79,7 @@ func TestCommandsShowBothKindsOnOneHost(t *testing.T) {
 - {name: stranger, request: {url: "http://shop.test/admin", clientAddress: 198.51.100.1}, expect: {status: 403}}
 `})
 	expectCommand(t, "", "check"+flags, 0, "2 routes checked")
-	expectCommand(t, "", "routes"+flags, 0, "Ingress/shop/web", "addresses  HTTPRoute/shop/admin")
+	expectCommand(t, "", "routes"+flags, 0, "Ingress/shop/web", "ipAllow  HTTPRoute/shop/admin")
 	expectCommand(t, "", "test --tests tests.yaml"+flags, 0, "3 of 3 tests passed")
 	expectCommand(t, "", "explain --gateway default/main"+flags+" -- http://shop.test/", 0, "port 8080", "verdict: reaches web.shop:80 (Ingress/shop/web")
 }

@@ -50,7 +50,30 @@ func (r *Route) addFeature(f *ir.Feature) {
 			r.Access, r.whyUnknown = unknown, "custom filter"
 		}
 	}
+	if f.Addresses != nil {
+		for _, name := range IPListNames(f.Addresses) {
+			r.addGuardAs(kind, name)
+		}
+		return
+	}
 	r.addGuard(kind)
+}
+
+// IPListNames returns the names of the guard for people, which are the fields of a RoutePolicy. rules may be nil.
+func IPListNames(rules *ir.AddressRules) (names []string) {
+	if rules == nil {
+		return nil
+	}
+	if len(rules.Allow) > 0 {
+		names = append(names, "ipAllow")
+	}
+	if len(rules.Deny) > 0 {
+		names = append(names, "ipDeny")
+	}
+	if names == nil { // Rules that cannot be read have neither list.
+		return []string{"IP list"}
+	}
+	return names
 }
 
 func (r *Route) addGuard(name string) { r.addGuardAs(name, name) }

@@ -207,8 +207,10 @@ func (c *client) checkAddress(rules *ir.AddressRules) *response {
 		rejection.reason = "the address rules cannot be read"
 	case len(rules.Allow) > 0 && !c.isIn(rules.Allow):
 		rejection.reason = "the client's address is not in the allow list"
+		rejection.ipList = "ipAllow"
 	default:
 		rejection.reason = "the client's address is in the deny list"
+		rejection.ipList = "ipDeny"
 	}
 	return rejection
 }

@@ -90,6 +90,8 @@ type response struct {
 	location, rejectedBy string
 	// byAddress is set if an address list rejects the client. Those lists precede the other guards.
 	byAddress bool
+	// ipList is Verdict.IPList.
+	ipList string
 	// byRequestLine is set if Envoy rejects the method, the target or the protocol version, whatever the routes are.
 	byRequestLine bool
 	// bodyLimit is the size that the rejected body exceeds.

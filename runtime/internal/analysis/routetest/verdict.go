@@ -18,6 +18,8 @@ type Verdict struct {
 	Undecided bool    `json:"undecided,omitempty"`
 	Reason    string  `json:"reason,omitempty"`
 	DecidedBy *Source `json:"decidedBy,omitempty"`
+	// IPList is "ipAllow" or "ipDeny" if that list rejects the client. RejectedBy has "addresses" for both, as route tests do.
+	IPList string `json:"-"`
 
 	// lacksRoute is set for a 404 that no route decides. DecidedBy is then only the host or listener, which is rarely the cause.
 	lacksRoute bool
@@ -35,6 +37,7 @@ func (p *Predictor) Verdict(prediction *Prediction) *Verdict {
 	return &Verdict{
 		Expectation: *summarize(shares), Undecided: deciding.unknown >= unknownResponse,
 		Reason: deciding.reason, DecidedBy: p.decidingObject(&prediction.Trace, &deciding),
+		IPList:     deciding.ipList,
 		lacksRoute: deciding.status == http.StatusNotFound && deciding.route == snapshot.Ref{} && deciding.by == snapshot.Ref{},
 	}
 }

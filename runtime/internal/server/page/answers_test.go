@@ -24,3 +24,11 @@ func TestUnknownPolicyHasNoCounts(t *testing.T) {
 	expectText(t, s, "?policy=slo", `There is no policy "slo".`, "!0 failing")
 	expectText(t, s, "?policy=slow", "Policy slow: 0 failing", "!There is no policy")
 }
+
+func TestIPListHasItsFieldName(t *testing.T) {
+	t.Parallel()
+	s := officeSite(t)
+	expectText(t, s, "?view=routes", "public ipAllow allow 192.0.2.0/24")
+	expectText(t, s, "?object=Mapping/app/web", "Guards ipAllow Route")
+	expectText(t, s, "?url=http://shop.test:8080/&headers=host:shop.test&client=10.0.0.1", "rejected by ipAllow", "Guards ipAllow Route")
+}

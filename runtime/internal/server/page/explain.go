@@ -99,6 +99,7 @@ func (v *view) answer() {
 // Summary returns the verdict as one line. `chancery explain` writes a split as a route test does, and the page in words.
 func (a ask) Summary() string {
 	verdict := *a.Verdict
+	verdict.RejectedBy = cmp.Or(verdict.IPList, verdict.RejectedBy)
 	var shares []string
 	for _, backend := range slices.Sorted(maps.Keys(verdict.Backends)) {
 		shares = append(shares, fmt.Sprintf("%s (%.4g%%)", backend, verdict.Backends[backend]))

@@ -3,6 +3,8 @@ package page
 import (
 	"slices"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/inventory"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/listset"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -31,11 +33,15 @@ func guardNames(g ir.Guards) (out []string) {
 		}
 	}
 	add(g.TLS.VerifiesClients(), "client certificate")
-	add(g.Addresses != nil, "IP rules")
+	out = append(out, inventory.IPListNames(g.Addresses)...)
 	add(g.Auth != nil && !g.Auth.FailureModeAllow, "AuthService")
 	add(g.Auth != nil && g.Auth.FailureModeAllow, "AuthService (fails open)")
 	add(g.RateLimit != nil, "global rate limit")
 	for _, f := range g.Features {
+		if f.Addresses != nil {
+			out = listset.Union(out, inventory.IPListNames(f.Addresses)...)
+			continue
+		}
 		name := f.String()
 		if f.Traits().FailOpen {
 			name += " (fails open)"
