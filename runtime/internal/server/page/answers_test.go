@@ -32,3 +32,10 @@ func TestIPListHasItsFieldName(t *testing.T) {
 	expectText(t, s, "?object=Mapping/app/web", "Guards ipAllow Route")
 	expectText(t, s, "?url=http://shop.test:8080/&headers=host:shop.test&client=10.0.0.1", "rejected by ipAllow", "Guards ipAllow Route")
 }
+
+func TestTeamWithoutATenantIsNamedForItsNamespace(t *testing.T) {
+	t.Parallel()
+	s := site(t, mapping("app/web", "prefix: /, service: web"), mapping("blog/web", "prefix: /blog/, service: web"))
+	expectText(t, s, "?view=summary", "namespace app 1 0 0 0 0", "namespace blog 1 0 0 0 0", "!no tenant")
+	expectText(t, s, "?view=routes", "namespace app Mapping/app/web")
+}

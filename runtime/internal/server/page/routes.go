@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/grid"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/inventory"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/routetable"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/trace"
@@ -41,6 +42,7 @@ type host struct {
 type route struct {
 	inventory.Route
 	IsPublic bool
+	Team     grid.Team
 	// Sources has several objects if they split the requests, as Mappings with a weight do.
 	Sources []source
 	// Targets are the backends of an HTTP route, with their shares. Action describes a redirect or response instead.
@@ -204,6 +206,7 @@ func (v *view) pageOfRoutes(hosts []host) listing[host] {
 // describe adds the texts that only the routes on the page need.
 func (v *view) describe(r *route) {
 	r.Sources = sources(r.origins)
+	r.Team = v.tenant.team(r.Ref())
 	switch compiled := r.Compiled(); {
 	case compiled == nil:
 		r.Action = strings.Join(r.Backends, ", ")

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/grid"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
@@ -31,7 +32,7 @@ var stateNames = [numStates]string{"served", "degraded", "denied", "closed", "in
 
 // routeCounts has the number of route objects in each state.
 type routeCounts struct {
-	Tenant  string
+	Team    grid.Team
 	ByState [numStates]int
 	// Failing counts the routes that are not fully served.
 	Total, Failing int
@@ -54,8 +55,8 @@ func (c *routeCounts) add(state routeState) {
 // summary opens the page.
 type summary struct {
 	All routeCounts
-	// Tenants starts with those that serve the smallest share of their routes.
-	Tenants listing[*routeCounts]
+	// Teams starts with those that serve the smallest share of their routes.
+	Teams listing[*routeCounts]
 	// Incidents fail or endanger requests now.
 	Incidents listing[incidentRow]
 	// Failing are the routes that are not fully served, with or without an incident.
@@ -115,7 +116,7 @@ func (s *State) newTracker() *serving.Tracker {
 func (v *view) summarize() *summary {
 	tracker := v.newTracker()
 	states, incidents := routeStates(&v.State, tracker)
-	s, byTenant := &summary{states: states, backends: tracker.Backends(), incidents: incidents, tracker: tracker}, map[string]*routeCounts{}
+	s, byTeam := &summary{states: states, backends: tracker.Backends(), incidents: incidents, tracker: tracker}, map[grid.Team]*routeCounts{}
 	s.Incidents = cut(v, "incidents", v.incidentRows(slices.Concat(denials(v.Findings, states, incidents), incidents)))
 	s.Backends, s.RoutesWith5xx = v.failingBackends(s)
 	var failing []snapshot.Ref
@@ -124,22 +125,22 @@ func (v *view) summarize() *summary {
 			continue
 		}
 		s.All.add(state)
-		tenant := v.tenant.owner(ref)
-		if byTenant[tenant] == nil {
-			byTenant[tenant] = &routeCounts{Tenant: tenant}
+		team := v.tenant.team(ref)
+		if byTeam[team] == nil {
+			byTeam[team] = &routeCounts{Team: team}
 		}
-		byTenant[tenant].add(state)
+		byTeam[team].add(state)
 		if state != served {
 			failing = append(failing, ref)
 		}
 	}
 	slices.SortFunc(failing, snapshot.Ref.Compare)
 	s.Failing = cut(v, "failing", sources(failing))
-	rows := slices.SortedFunc(maps.Values(byTenant), func(a, b *routeCounts) int {
+	rows := slices.SortedFunc(maps.Values(byTeam), func(a, b *routeCounts) int {
 		byServedShare := cmp.Compare(a.Served()*b.Total, b.Served()*a.Total)
-		return cmp.Or(byServedShare, cmp.Compare(b.Failing, a.Failing), cmp.Compare(a.Tenant, b.Tenant))
+		return cmp.Or(byServedShare, cmp.Compare(b.Failing, a.Failing), cmp.Compare(a.Team.String(), b.Team.String()))
 	})
-	s.Tenants = cut(v, "summary", rows)
+	s.Teams = cut(v, "summary", rows)
 	return s
 }
 
