@@ -147,7 +147,7 @@ func (ps *policyState) intern(sel *policySelection, input string) *policySelecti
 	key := append(make([]byte, 0, 2048), input+"|"+sel.owner+"|"...)
 	for _, list := range [][]*engine.Policy{sel.platform, sel.tenant, sel.broken, sel.bySource} {
 		for _, p := range list {
-			for _, part := range [...]string{p.ID, "@", p.Revision, " "} {
+			for _, part := range [...]string{p.ID, "@", p.Revision, p.SourceDigest, " "} {
 				key = append(key, part...)
 			}
 		}

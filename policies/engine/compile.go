@@ -46,8 +46,9 @@ type regoPackage struct {
 	broken   *snapshot.Diagnostic
 	// replaces is set in a last known good version, to the error of the current version.
 	replaces *snapshot.Diagnostic
-	digest   string
 	reads    projection
+	// digest identifies the package's Rego modules with their files, and textDigest without them.
+	digest, textDigest string
 
 	readsOtherRoutes bool
 	// strings has those of the package and of its dependencies.

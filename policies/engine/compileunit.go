@@ -103,7 +103,8 @@ func (b *builder) compileWithFallback(u *compileUnit) {
 			continue
 		}
 		all := u.closure(p)
-		p.digest = digest(all)
+		p.digest = digest(all, (*module).sourceSum)
+		p.textDigest = digest(all, (*module).textSum)
 		p.readsOtherRoutes = slices.ContainsFunc(all, (*module).readsOtherRoutes)
 		p.strings = stringsOf(all)
 		if p.isPolicy() && u.tenant != "" {
@@ -234,11 +235,19 @@ func (u *compileUnit) modulesAt(path string) (out []*module) {
 	return out
 }
 
+// sourceSum identifies the text of a Rego module and its file.
+func (m *module) sourceSum() [32]byte { return m.digest }
+
+// textSum leaves out the file, whose path differs between a gateway and a checkout.
+func (m *module) textSum() [32]byte {
+	return sha256.Sum256(fmt.Appendf(nil, "%t\x00%s", m.RegoV2, m.Text))
+}
+
 // digest hashes Rego modules regardless of their order.
-func digest(mods []*module) string {
+func digest(mods []*module, sumOf func(*module) [32]byte) string {
 	var sums []string
 	for _, m := range mods {
-		sums = append(sums, hex.EncodeToString(m.digest[:]))
+		sums = append(sums, fmt.Sprintf("%x", sumOf(m)))
 	}
 	slices.Sort(sums)
 	sum := sha256.Sum256([]byte(strings.Join(slices.Compact(sums), "\n"))) // The parts of a file share its digest.

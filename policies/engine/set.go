@@ -405,7 +405,7 @@ func (b *builder) digest() string {
 	h := sha256.New()
 	fmt.Fprintln(h, ProfileDigest(), version.Version, b.in.Data)
 	for _, p := range b.set.Policies {
-		fmt.Fprintln(h, p.Tenant, p.ID, p.Revision, p.Broken != nil)
+		fmt.Fprintln(h, p.Tenant, p.ID, p.Revision, p.SourceDigest, p.Broken != nil)
 	}
 	return hex.EncodeToString(h.Sum(nil)[:16])
 }

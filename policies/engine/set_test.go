@@ -260,3 +260,22 @@ func TestOnlyErrorsAreFaulty(t *testing.T) {
 	testenv.Same(t, "error", Faulty(snapshot.Diagnostic{Severity: snapshot.Error, Code: CodeFailed}), true)
 	testenv.Same(t, "failure with onFailure: open", Faulty(snapshot.Diagnostic{Severity: snapshot.Warning, Code: CodeFailed}), false)
 }
+
+func TestRevisionDoesNotDependOnTheFilePath(t *testing.T) {
+	t.Parallel()
+	load := func(file, message string) *Set {
+		return loadValid(t, []Module{{File: file, Text: []byte(admissionHead + "deny contains \"" + message + "\" if input.object")}})
+	}
+	inGateway := load("/etc/policies/p.rego", "no")
+	inCheckout := load("rules/p.rego", "no")
+	edited := load("rules/p.rego", "never")
+	if a, b := inGateway.Policies[0].Revision, inCheckout.Policies[0].Revision; a != b {
+		t.Errorf("the same rules have the revisions %s and %s", a, b)
+	}
+	if edited.Policies[0].Revision == inCheckout.Policies[0].Revision {
+		t.Error("an edit keeps the revision")
+	}
+	if inGateway.Digest == inCheckout.Digest {
+		t.Error("a move keeps the set's digest, so cached results would cite the old file")
+	}
+}
