@@ -31,6 +31,17 @@ func (s *served) liveOutcomes(t *testing.T, marker string) map[string]string {
 	return outcomes
 }
 
+func TestRouteThatItsTenantRejectsIsSkippedLiveAndInTheAudit(t *testing.T) {
+	outsideGrant := strings.Replace(countedMapping("shop", 2, 1000), "shop.test", "other.test", 1)
+	s := start(t, map[string]string{"all.yaml": countedPlatform + countedMapping("shop", 1, 1000) + outsideGrant +
+		countedPolicy("default/slow", "match: {kinds: [Mapping]}", "route.slow"+denySlowRoutes)})
+	s.awaitStatus(t, "slow: 2 matched, 0 failing, 0 waived, 1 skipped")
+	_, out, errs := call(t, "", "--envoy", "none", "policy", "audit", "--from", s.dir)
+	if want := "0 fail, 1 skipped, 0 waived, 1 pass"; !strings.Contains(out, want) {
+		t.Errorf("want %q in %s%s", want, out, errs)
+	}
+}
+
 func TestNoObjectPassesLiveThatFailsInTheAudit(t *testing.T) {
 	const (
 		gatewayV1 = "gateway.networking.k8s.io/v1"

@@ -2,12 +2,14 @@
 package coverage
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/classes"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators"
 )
 
@@ -133,6 +135,7 @@ func Of(r *translators.Result, diagnostics []snapshot.Diagnostic) Report {
 	for v := range a.Decisions() {
 		report.addDecision(v, unchecked, served)
 	}
+	report.addUncompiled(a, r.Snapshot, diagnostics, served)
 	report.addReplaced(diagnostics)
 	for i := range diagnostics {
 		if d := &diagnostics[i]; report.Policies[d.Policy] != nil && slices.Contains(evaluationErrors, d.Code) {
@@ -173,6 +176,37 @@ func (r Report) addDecision(v *policies.Verdict, unchecked map[string]map[snapsh
 			p.Objects[Skipped] = append(p.Objects[Skipped], &Object{Ref: object.Ref, Source: object.Source, Reason: reason})
 		}
 	}
+}
+
+// addUncompiled lists the objects that a problem keeps from a matching policy, such as a route whose host its Tenant does not grant.
+func (r Report) addUncompiled(a *policies.Admitter, s *snapshot.Snapshot, diagnostics []snapshot.Diagnostic, served *classes.Lookup) {
+	for ref, cause := range gravestProblems(diagnostics) {
+		// An unreadable object is in no snapshot.
+		o := cmp.Or(s.Get(ref.GroupKind(), ref.Namespace, ref.Name), &snapshot.Object{Ref: ref})
+		if served.IsForeign(o) {
+			continue
+		}
+		for _, id := range a.Skipped(o) {
+			if p := r.Policies[id]; p != nil {
+				p.Objects[Skipped] = append(p.Objects[Skipped], &Object{Ref: ref, Source: api.SourceOf(o).Ref, Reason: cause.Message})
+			}
+		}
+	}
+}
+
+// gravestProblems returns the first error of each object, or else its first warning.
+func gravestProblems(diagnostics []snapshot.Diagnostic) map[snapshot.Ref]*snapshot.Diagnostic {
+	problems := map[snapshot.Ref]*snapshot.Diagnostic{}
+	for i := range diagnostics {
+		d := &diagnostics[i]
+		if d.Object.Name == "" || d.Severity == snapshot.Info {
+			continue
+		}
+		if first := problems[d.Object]; first == nil || d.Severity < first.Severity { // Error is the lowest value.
+			problems[d.Object] = d
+		}
+	}
+	return problems
 }
 
 // addReplaced lists the denied objects that the last compile has not seen, because the evaluator dropped them or put their
