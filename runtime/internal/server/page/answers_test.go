@@ -3,6 +3,8 @@ package page
 import (
 	"testing"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 )
 
@@ -38,4 +40,16 @@ func TestTeamWithoutATenantIsNamedForItsNamespace(t *testing.T) {
 	s := site(t, mapping("app/web", "prefix: /, service: web"), mapping("blog/web", "prefix: /blog/, service: web"))
 	expectText(t, s, "?view=summary", "namespace app 1 0 0 0 0", "namespace blog 1 0 0 0 0", "!no tenant")
 	expectText(t, s, "?view=routes", "namespace app Mapping/app/web")
+}
+
+func TestSkippedObjectsExplainWhyTheAuditDiffers(t *testing.T) {
+	t.Parallel()
+	s := site(t, mapping("app/web", "prefix: /, service: web"))
+	web := snapshot.Ref{Group: "getambassador.io", Kind: "Mapping", Namespace: "app", Name: "web"}
+	s.Policies = []Policy{{ID: "slow", Status: "accepted"}}
+	s.Coverage.Policies = map[string]*coverage.Policy{"slow": {Objects: map[coverage.Outcome][]*coverage.Object{coverage.Skipped: {{Ref: web}}}}}
+	const note = "chancery policy audit uses a placeholder for a Secret that its files lack"
+	expectText(t, s, "?policy=slow&result=skipped", note)
+	expectText(t, s, "?object=Mapping/app/web", note)
+	expectText(t, s, "?policy=slow&result=failing", "!"+note)
 }

@@ -40,6 +40,11 @@ type followed struct {
 	MoreNodes int
 }
 
+// IsSkipped reports whether a policy that matches the object has not checked it.
+func (f followed) IsSkipped() bool {
+	return slices.ContainsFunc(f.Results, func(r policyResult) bool { return r.Result == grid.Skipped })
+}
+
 // rule is the path and the settings of a route's match, or the settings of a listener.
 type rule struct {
 	Title    string
