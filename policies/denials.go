@@ -60,3 +60,24 @@ func (g *guardrails) withDeniedHosts(s *snapshot.Snapshot) []snapshot.Diagnostic
 	}
 	return out
 }
+
+// withheldReports returns the results on withheld objects that deny nothing, such as those of warn rules. A withheld object has no
+// routes to evaluate, and the evaluator repeats only the errors for which it has withheld the object.
+func (g *guardrails) withheldReports(s *snapshot.Snapshot) (reports []snapshot.Diagnostic) {
+	for ref, last := range g.denials {
+		o := s.Get(ref.GroupKind(), ref.Namespace, ref.Name)
+		if o == nil || !o.Withheld {
+			continue
+		}
+		for _, d := range last.decision.diags {
+			if d.Severity == snapshot.Error && !d.KeepServing {
+				continue
+			}
+			if d.Help == helpServedByReport { // Another policy has denied the object.
+				d.Help = ""
+			}
+			reports = append(reports, d)
+		}
+	}
+	return snapshot.SortDiagnostics(reports)
+}

@@ -29,9 +29,11 @@ func (ps *policyState) reportOnly(d *snapshot.Diagnostic, p *engine.Policy) {
 	d.KeepServing = true
 	if ps.routePoint == api.PointCompile || p.Spec.At(ps.routePoint) != api.EnforceDeny {
 		d.Severity = snapshot.Warning
-		d.Help = "the object is served because the policy has onDeny: report"
+		d.Help = helpServedByReport
 	}
 }
+
+const helpServedByReport = "the object is served because the policy has onDeny: report"
 
 // appendForPlaces appends a diagnostic about a route or host. The webhook tolerates an error under onDeny: report only where the
 // stored version has it too, so its dry run gets one copy for each parent, host and match, with a key for these in Detail.

@@ -178,3 +178,12 @@ func TestPageLeadsFromAPolicyToItsObjects(t *testing.T) {
 	b.WaitFor("object=")
 	expect("object.parentNode.innerText", "policy slow")
 }
+
+func TestDeniedRouteKeepsTheResultsOfOtherRules(t *testing.T) {
+	manifests := countedPlatform + countedMapping("shop", 1, 9000) +
+		countedPolicy("default/slow", "enforcement: deny", "route.slow"+denySlowRoutes) +
+		countedPolicy("default/advice", "enforcement: deny", "route.advice\nwarn contains \"add retries\" if input.route") +
+		countedPolicy("default/staged", "onDeny: report", "route.staged\ndeny contains \"add a login\" if input.route")
+	expectCommand(t, strings.Replace(manifests, "PORT_CLEAR", "8080", 1), "check -", exitErrors,
+		"error: slow", "warning: add retries", "add a login")
+}

@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -82,7 +83,9 @@ func (v *view) follow(name string, policies []policyRow) *object {
 			}
 		}
 		isOwn := func(r snapshot.Ref) bool { return slices.Contains(refs, r) }
-		f.Findings = rows(slices.DeleteFunc(slices.Clone(v.Findings), func(d snapshot.Diagnostic) bool { return !isOwn(d.Object) }))
+		own := slices.DeleteFunc(slices.Clone(v.Findings), func(d snapshot.Diagnostic) bool { return !isOwn(d.Object) })
+		slices.SortStableFunc(own, func(a, b snapshot.Diagnostic) int { return cmp.Compare(a.Severity, b.Severity) })
+		f.Findings = rows(own)
 		f.Results = policyResults(policies, isOwn)
 		if v.Summary != nil {
 			f.State = v.Summary.stateOf(refs)
