@@ -3,6 +3,7 @@ package translators_test
 import (
 	"fmt"
 	"os"
+	"reflect"
 	"regexp"
 	"slices"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/internal/pass/attach"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/simulator/simtest"
 )
 
 var _ attach.Merger = (*policies.Admitter)(nil)
@@ -153,4 +155,117 @@ func TestUnchangedVirtualHostKeepsItsPointerThroughEveryPass(t *testing.T) {
 			t.Fatalf("this edit does not change blue.test: %s", edit)
 		}
 	}
+}
+
+// The remaining tests cover the rules of order that golden cases cannot, because those have no Wasm modules or discovery documents.
+
+// shopRoute returns an HTTPRoute for shop.test with one match.
+func shopRoute(name, match, service string) string {
+	return routeOf("HTTPRoute", name, fmt.Sprintf("hostnames: [shop.test], rules: [{matches: [{%s}], backendRefs: [{name: %s, port: 80}]}]", match, service))
+}
+
+// policyOfRoute returns a RoutePolicy with the name of its HTTPRoute.
+func policyOfRoute(name, settings string) string {
+	return fmt.Sprintf(`
+---
+{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: %[1]s, namespace: app},
+ spec: {targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: %[1]s}], %[2]s}}
+---
+`, name, settings)
+}
+
+const (
+	adminMatch    = "path: {value: /admin}"
+	betaMatch     = adminMatch + ", headers: [{name: x-beta, value: '1'}]"
+	discoveredJWT = "jwt: {providers: [{issuer: 'https://id.test/', audiences: [shop], claimsToHeaders: [{claim: sub, header: x-user}]}]}"
+)
+
+// compileWithDocument compiles routes on port 80. An empty document is one that has not been fetched.
+func compileWithDocument(t *testing.T, document, routes string) *ir.Program {
+	t.Helper()
+	return discoveringCompiler(&document).Compile(load(t, "in.yaml", gatewayBase+gatewayNamed("public", port80)+routes)).Program
+}
+
+func TestMissingDocumentClosesTheRuleThatInheritsTheGuard(t *testing.T) {
+	t.Parallel()
+	p := compileWithDocument(t, "", shopRoute("admin", adminMatch, "web")+policyOfRoute("admin", discoveredJWT)+shopRoute("beta", betaMatch, "web"))
+	simtest.Expect(t, p, "GET http://shop.test/admin -H x-beta:1", simtest.Status(503))
+}
+
+func TestMissingDocumentKeepsTheRedirectToHTTPS(t *testing.T) {
+	t.Parallel()
+	redirect := routeOf("HTTPRoute", "redirect", "rules: [{filters: [{type: RequestRedirect, requestRedirect: {scheme: https}}]}]")
+	p := compileWithDocument(t, "", redirect+policyOfRoute("redirect", discoveredJWT))
+	simtest.Expect(t, p, "GET http://shop.test/cart", simtest.Redirect(302, "https://shop.test/cart"))
+}
+
+func TestMissingDocumentDoesNotChangeTheOtherRoutes(t *testing.T) {
+	t.Parallel()
+	const session = "sessionPersistence: {cookie: pod}"
+	root := shopRoute("root", "path: {value: /}", "web") + policyOfRoute("root", discoveredJWT+", "+session)
+	for name, other := range map[string]string{
+		"removal of the identity header": shopRoute("other", "path: {value: /other}", "web"),
+		"name of the session cookie":     shopRoute("other", "path: {value: /other}", "next") + policyOfRoute("other", session),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			featuresOfOther := func(p *ir.Program) []*ir.Feature {
+				return ir.Find(p.RouteConfigs[0].VirtualHosts, "shop.test").Routes[0].Features
+			}
+			served := compileWithDocument(t, documentWithToken("https://id.test/t"), root+other)
+			simtest.Expect(t, served, "GET http://shop.test/", simtest.To("web", 100))
+			closed := compileWithDocument(t, "", root+other)
+			simtest.Expect(t, closed, "GET http://shop.test/", simtest.Status(503))
+			got, want := featuresOfOther(closed), featuresOfOther(served)
+			if len(want) == 0 || !reflect.DeepEqual(got, want) {
+				t.Errorf("/other has %v without the document, and %v with it", got, want)
+			}
+		})
+	}
+}
+
+// failedTranslator is an extension that failed to translate an object, so the generated routes only claim their requests.
+type failedTranslator struct {
+	routeAdder
+	source *snapshot.Object
+	routes []*snapshot.Object
+}
+
+func (f *failedTranslator) Begin() translators.Extension { return f }
+
+func (f *failedTranslator) Lower(*snapshot.Snapshot, func(snapshot.GroupKind) bool) translators.Lowered {
+	return translators.Lowered{Objects: f.routes, Untranslated: map[snapshot.Ref]bool{f.source.Ref: true}}
+}
+
+func (f *failedTranslator) Link(_ *snapshot.Snapshot, p *ir.Program) (*ir.Program, []snapshot.Diagnostic) {
+	return p, nil
+}
+
+// compileWithClosedAdmin compiles routes on port 80, together with a generated route for /admin that close-unguarded closes.
+func compileWithClosedAdmin(t *testing.T, routes string) *ir.Program {
+	t.Helper()
+	const source = "{apiVersion: example.com/v1, kind: App, metadata: {name: source, namespace: other}, spec: {}}"
+	sources, _ := parse(t, "source.yaml", source)
+	generated, _ := parse(t, "generated.yaml", shopRoute("admin", adminMatch, "web"))
+	generated[0].Parent = sources[0]
+	c := translators.New(translators.Options{FrontEnds: frontEnds(), Extender: &failedTranslator{source: sources[0], routes: generated}})
+	p := c.Compile(load(t, "in.yaml", gatewayBase+gatewayNamed("public", port80)+routes).Derive(sources, nil, nil)).Program
+	simtest.Expect(t, p, "GET http://shop.test/admin", simtest.Status(503))
+	return p
+}
+
+func TestClosedGeneratedRoutePassesOnItsGuard(t *testing.T) {
+	t.Parallel()
+	p := compileWithClosedAdmin(t, policyOfRoute("admin", "ipAllow: [10.0.0.0/8]")+shopRoute("beta", betaMatch, "web"))
+	beta := ir.Find(p.RouteConfigs[0].VirtualHosts, "shop.test").Routes[0]
+	if beta.Forward == nil || !slices.ContainsFunc(beta.Features, (*ir.Feature).GuardsByAddress) {
+		t.Errorf("%s does not forward with the inherited ipAllow: %v", beta.Name, beta.Features)
+	}
+}
+
+func TestClosedGeneratedRouteKeepsItsEncodedRequests(t *testing.T) {
+	t.Parallel()
+	p := compileWithClosedAdmin(t, shopRoute("mail", adminMatch+", queryParams: [{name: to, value: a@b}]", "web"))
+	simtest.Expect(t, p, "GET http://shop.test/admin?to=a@b", simtest.To("web", 100))
+	simtest.Expect(t, p, "GET http://shop.test/admin?to=a%40b", simtest.Status(503))
 }
