@@ -14,36 +14,79 @@ import (
 )
 
 // pipeline returns the passes of a compile, in order. runtime/ARCHITECTURE.md describes each.
+// The golden cases pass-order-* and passes_test.go have examples for the reasons below.
 func pipeline() []pass {
 	return []pass{
+		// Generated objects must pass the same checks as written ones.
 		{"wasm-lower", (*Compiler).wasmLower, admitTime},
+
+		// An ignored object must take no part in a policy's decision about another object.
 		{"confine-annotations", (*Compiler).confineAnnotations, admitTime},
+
+		// Admission reads the Tenants and mutates objects. confine-objects needs both results.
 		{"admit", (*Compiler).admit, admitTime},
 		{"confine-objects", (*Compiler).confineObjects, admitTime},
+
+		// Only the remaining objects become fragments. resolve-targets adds the attachments of annotations and selectors
+		// to those, and merge can replace any fragment before it is linked.
 		{"translate", (*Compiler).translateObjects, lowerTime},
 		{"resolve-targets", (*Compiler).resolveTargets, lowerTime},
 		{"merge", (*Compiler).merge, linkTime},
 		{"link", (*Compiler).link, linkTime},
+
+		// Only the linked program shows which Hosts and Gateway listeners serve a route, and so which policies it inherits.
 		{"attach-policies", (*Compiler).attachPolicies, linkTime},
+
+		// RoutePolicies add clusters, which must be confined too. Both passes request endpoint sets.
 		{"confine-backends", (*Compiler).confineBackends, endpointsTime},
 		{"endpoints", (*Compiler).addEndpoints, endpointsTime},
+
+		// Wasm modules get the complete program. A route that they add or change must then get its host's guards, and stay
+		// within its tenant's grant.
 		{"wasm-ir", (*Compiler).wasmIR, emitTime},
 		{"guard-wasm-routes", (*Compiler).guardWasmRoutes, emitTime},
 		{"confine-program", (*Compiler).confineProgram, emitTime},
+
+		// Policies evaluate the output of Wasm modules, with a Tenant's limits applied. They must not see the later rewrites:
+		// an inherited login would satisfy require_auth, and an exact query match would be a regular expression.
 		{"guardrails", (*Compiler).checkGuardrails, guardrailsTime},
+
+		// A rule for /admin with the header x-beta inherits the guards of /admin. The later passes must treat those like its
+		// own: an ipAllow needs the client's address, and a login needs a redirect to HTTPS and the discovered URLs.
 		{"guard-overlaps", (*Compiler).guardOverlaps, emitTime},
+
+		// A closed route has no guards left to pass on, so these follow guard-overlaps. Their order among themselves only
+		// decides which diagnostics a route gets if several of them would close it.
 		{"close-unguarded", (*Compiler).closeUnguarded, emitTime},
 		{"close-unknown-clients", (*Compiler).closeUnknownClients, emitTime},
 		{"ignored-guards", (*Compiler).findIgnoredGuards, emitTime},
+
+		// These three are independent of each other. They precede discover-urls, which closes a route while its document is
+		// missing. That must not rename the other routes' cookies, end their removal of x-user, or close a redirect to HTTPS.
 		{"separate-sessions", (*Compiler).separateSessions, emitTime},
 		{"reserve-identities", (*Compiler).reserveIdentities, emitTime},
 		{"redirect-first", (*Compiler).redirectFirst, emitTime},
 		{"discover-urls", (*Compiler).discoverURLs, emitTime},
+
+		// A rule for ?to=a@b must not take ?to=a%40b from a later route that is closed or has more guards, so the guards and
+		// the closed routes must be known.
 		{"encode-queries", (*Compiler).encodeQueries, emitTime},
+
+		// The evaluator compares the program at this point with the intended one. A query match is still two routes, so it
+		// can remove the one for a%40b alone if a rejected route would have guarded those requests.
 		{"fail-closed", (*Compiler).failClosed, emitTime},
+
+		// The next two passes would otherwise add their routes for both forms of a query match.
 		{"merge-queries", (*Compiler).mergeQueries, emitTime},
+
+		// If fail-closed has closed /admin, //admin must be rejected too.
 		{"reject-ambiguous", (*Compiler).rejectAmbiguous, emitTime},
+
+		// A closed rule gets no preflight route. Such a route has its rule's IP lists, so reject-ambiguous would take it for
+		// a guarded rule.
 		{"answer-preflights", (*Compiler).answerPreflights, emitTime},
+
+		// Each of these needs the complete output of the pass before it.
 		{"emit", (*Compiler).emit, emitTime},
 		{"wasm-xds", (*Compiler).wasmXDS, emitTime},
 		{"report", (*Compiler).finish, emitTime},
