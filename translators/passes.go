@@ -55,16 +55,18 @@ func pipeline() []pass {
 		// own: an ipAllow needs the client's address, and a login needs a redirect to HTTPS and the discovered URLs.
 		{"guard-overlaps", (*Compiler).guardOverlaps, emitTime},
 
+		// These two are independent of each other, and precede every pass that closes a route. That route has no cookie or guard
+		// left, which must neither rename the other routes' cookies nor end their removal of x-user.
+		{"separate-sessions", (*Compiler).separateSessions, emitTime},
+		{"reserve-identities", (*Compiler).reserveIdentities, emitTime},
+
 		// A closed route has no guards left to pass on, so these follow guard-overlaps. Their order among themselves only
 		// decides which diagnostics a route gets if several of them would close it.
 		{"close-unguarded", (*Compiler).closeUnguarded, emitTime},
 		{"close-unknown-clients", (*Compiler).closeUnknownClients, emitTime},
 		{"ignored-guards", (*Compiler).findIgnoredGuards, emitTime},
 
-		// These three are independent of each other. They precede discover-urls, which closes a route while its document is
-		// missing. That must not rename the other routes' cookies, end their removal of x-user, or close a redirect to HTTPS.
-		{"separate-sessions", (*Compiler).separateSessions, emitTime},
-		{"reserve-identities", (*Compiler).reserveIdentities, emitTime},
+		// discover-urls closes a route while its document is missing. That must not close its redirect to HTTPS.
 		{"redirect-first", (*Compiler).redirectFirst, emitTime},
 		{"discover-urls", (*Compiler).discoverURLs, emitTime},
 
