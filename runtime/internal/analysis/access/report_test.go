@@ -32,7 +32,7 @@ func TestDiffComparesBackendPaths(t *testing.T) {
 	gateway := httpRoute("site", "/", "web", "") + httpRoute("admin", "/admin", "web", "") + guard("HTTPRoute", "admin", office)
 	const admin = "the backend receives /admin/, which is guarded on Mapping/app/admin; client address 198.51.100.1 is no longer rejected"
 	// A route with its own guard does not inherit those of /admin/.
-	own := func(kind, name string) string { return guard(kind, name, "ipDeny: [203.0.113.1]") }
+	own := func(kind, name string) string { return guard(kind, name, "ipAllow: [198.51.100.0/24]") }
 	checkDiffs(t, false, map[string]diffCase{
 		"inherited guard":           {shop, "", mapping("m", "/m/", ""), false, ""},
 		"inherited by an HTTPRoute": {gateway, "", httpRoute("m", "/m", "web", "/"), false, ""},

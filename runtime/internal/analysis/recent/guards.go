@@ -66,7 +66,7 @@ func (c *comparison) guards() (lines Excerpt) {
 			}
 		}
 		for _, text := range slices.Sorted(maps.Keys(effects)) {
-			lines.add(Item{Text: text, Routes: c.routes(effects.routes(text)).First, Widens: change == plan.LostGuard})
+			lines.add(Item{Text: text, Routes: c.routes(effects.routes(text)).First, Widens: plan.GuardChange{Change: change}.Widens()})
 		}
 	}
 	return lines

@@ -113,7 +113,6 @@ const (
 
 func TestChangeHasItsAuthorAndEffects(t *testing.T) {
 	t.Parallel()
-	const denyShop = `rego: "package chancery.route.names\ndeny contains \"reserved\" if \"shop.test\" in input.route.hosts"`
 	for name, c := range map[string]struct {
 		edits []string
 		entry string
@@ -265,3 +264,5 @@ func TestTeamsCannotPushOutThePlatformsChange(t *testing.T) {
 	}
 	runtime.KeepAlive(g)
 }
+
+const denyShop = `rego: "package chancery.route.names\ndeny contains \"reserved\" if \"shop.test\" in input.route.hosts"`
