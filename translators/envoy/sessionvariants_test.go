@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/filters"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/cookies"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -30,16 +31,16 @@ func TestSessionsAddFewVariantsAndCookies(t *testing.T) {
 				routes = append(routes, r)
 			}
 			p := &ir.Program{RouteConfigs: []*ir.RouteConfig{{Name: "http", VirtualHosts: []*ir.VirtualHost{{Name: "shop", Routes: routes}}}}}
-			var variants, cookies int
+			var variants, withCookie int
 			for _, r := range new(cookies.Sessions).Separate(p).RouteConfigs[0].VirtualHosts[0].Routes {
 				all := filters.VariantsOf(r)
 				variants += max(1, len(all))
 				for _, v := range all {
-					cookies += len(v.ResponseHeaders.Add) + len(v.Forward.Clusters[0].ResponseHeaders.Add)
+					withCookie += len(v.ResponseHeaders.Add) + len(v.Forward.Clusters[0].ResponseHeaders.Add)
 				}
 			}
-			if variants != c.variants || cookies != c.backendCookies {
-				t.Errorf("got %d variants and %d backend cookies, want %d and %d", variants, cookies, c.variants, c.backendCookies)
+			if variants != c.variants || withCookie != c.backendCookies {
+				t.Errorf("got %d variants and %d backend withCookie, want %d and %d", variants, withCookie, c.variants, c.backendCookies)
 			}
 		})
 	}

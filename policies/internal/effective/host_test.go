@@ -204,14 +204,14 @@ func TestObjectCanRedirectItsOwnClearText(t *testing.T) {
 
 func TestOnlyTheRedirectsOfTheLinkerCanBeBypassed(t *testing.T) {
 	t.Parallel()
-	named := func(name string, own bool) *ir.Route {
-		return &ir.Route{Name: name, Own: own, Match: forward("/a", overHTTP).Match}
+	withRole := func(role ir.Role, own bool) *ir.Route {
+		return &ir.Route{Name: "insecure-m", Role: role, Own: own, Match: forward("/a", overHTTP).Match}
 	}
 	added := ownedBy(ingress, forward("/b"))
 	for name, c := range map[string]struct {
 		first *ir.Route
 		want  bool
-	}{"linker's redirect": {named("insecure-m", true), true}, "user's route": {named("insecure-m", false), false}, "other response": {named("m", true), false}} {
+	}{"linker's redirect": {withRole(ir.RoleRedirect, true), true}, "user's route": {withRole(ir.RoleRule, false), false}, "other response": {withRole(ir.RoleRule, true), false}} {
 		// The open route of another object does not allow the added one.
 		got := bypassing(virtualHostOf("*", c.first, forward("/b")), virtualHostOf("*", c.first, added))
 		testenv.Equal(t, name, got[added], c.want)

@@ -84,7 +84,7 @@ func TestRouteWithoutListenerIsEvaluated(t *testing.T) {
 
 func TestOnlyProbesAreExempt(t *testing.T) {
 	probe := forward("/ready")
-	probe.Own = true
+	probe.Own, probe.Role = true, ir.RoleProbe
 	moved, nameless, redirect := forward("/admin"), forward("/ready"), &ir.Route{Own: true, Redirect: &ir.Redirect{}, Origins: probe.Origins}
 	moved.Own, nameless.Origins = true, nil
 	for _, c := range []struct {
@@ -137,7 +137,7 @@ func TestMirrorBelongsToItsObject(t *testing.T) {
 
 func TestCleartext(t *testing.T) {
 	insecure := ir.ValueMatch{Name: "x-forwarded-proto", Kind: ir.ValueExact, Value: "https", Invert: true}
-	redirect := &ir.Route{Name: "insecure-m", Own: true, Match: forward("/app/", insecure).Match, Redirect: &ir.Redirect{HTTPS: true}}
+	redirect := &ir.Route{Name: "insecure-m", Own: true, Role: ir.RoleRedirect, Match: forward("/app/", insecure).Match, Redirect: &ir.Redirect{HTTPS: true}}
 	partial := *redirect
 	partial.Match.Fraction = &ir.Fraction{Numerator: 1, Denominator: 100}
 	app, challenge := forward("/app/"), forward("/.well-known/acme-challenge/x", insecure)

@@ -1,6 +1,7 @@
 package brake
 
 import (
+	"encoding/json"
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -15,7 +16,8 @@ func TestLimitSparesAResponseThatBlocks(t *testing.T) {
 			Response:   &v1alpha1.Response{Status: status},
 		}
 		kind := v1alpha1.KindRoutePolicy
-		return &snapshot.Object{Ref: snapshot.Ref{Group: kind.Group, Kind: kind.Kind}, Spec: spec}
+		raw, _ := json.Marshal(map[string]any{"spec": spec}) // plain data
+		return &snapshot.Object{Ref: snapshot.Ref{Group: kind.Group, Kind: kind.Kind}, Spec: spec, Raw: raw}
 	}
 	for name, c := range map[string]struct {
 		object, stored *snapshot.Object

@@ -7,6 +7,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/translators/internal/pass/passtest"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/strength"
 )
 
 var (
@@ -93,7 +94,7 @@ func TestRedirectFollowsItsChains(t *testing.T) {
 		t.Error("a redirect without authentication was changed")
 	}
 	exempt := run(clearChain, auth)
-	if ir.GuardsOf(program.Listeners[0].Chains[0], exempt).Authenticated() || run(clearChain, auth) != exempt {
+	if strength.AnyAsksEveryClient(ir.GuardsOf(program.Listeners[0].Chains[0], exempt)) || run(clearChain, auth) != exempt {
 		t.Error("the AuthService applies, or the result was not cached")
 	}
 	if run(tlsChain, auth) != passtest.OnlyRoute(program) {
