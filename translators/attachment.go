@@ -43,7 +43,7 @@ func (c *Compiler) separateSessions(x *compilation) {
 }
 
 func (c *Compiler) reserveIdentities(x *compilation) {
-	x.Program = c.bypasses.ReserveIdentityHeaders(x.Program)
+	x.update(c.bypasses.ReserveIdentityHeaders(x.Admitted, x.Program))
 }
 
 func (c *Compiler) redirectFirst(x *compilation) {

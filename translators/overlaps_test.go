@@ -82,3 +82,32 @@ func TestAddedGuardOpensNoPathOfAnotherRule(t *testing.T) {
 		t.Errorf("only %d requests were rejected", inherited)
 	}
 }
+
+func TestHostsShareTheCopiesOfAWildcardHost(t *testing.T) {
+	t.Parallel()
+	const web = "backendRefs: [{name: web, port: 80}]"
+	route := func(name, host, rule string) string {
+		return objecttest.Manifest("HTTPRoute", name, fmt.Sprintf("parentRefs: [{name: g}], hostnames: [%q], rules: [{%s, %s}]", host, rule, web))
+	}
+	input := objecttest.Manifest("GatewayClass", "/c", "controllerName: chancery.dev/gateway-controller") +
+		objecttest.Manifest("Gateway", "g", "gatewayClassName: c, listeners: [{name: http, port: 8080, protocol: HTTP}]") +
+		objecttest.Manifest("Service", "web", "ports: [{port: 80}]") +
+		route("admin", "*.shop.test", "matches: [{path: {value: /admin}}, {path: {value: /keys}}]") +
+		objecttest.Manifest("RoutePolicy", "p", "targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: admin}], ipAllow: [192.0.2.0/24]") +
+		route("en", "*.shop.test", "matches: [{path: {value: /en}}], filters: [{type: URLRewrite, urlRewrite: {path: {type: ReplacePrefixMatch, replacePrefixMatch: /}}}]")
+	compiler := newCompiler()
+	for hosts := range 4 {
+		input += route(fmt.Sprint("c", hosts), fmt.Sprint("c", hosts, ".shop.test"), "matches: [{path: {value: /}}]")
+		r := compiler.Compile(load(t, "in.yaml", input))
+		copies, uses := map[*ir.Route]bool{}, 0
+		for _, host := range r.Program.RouteConfigs[0].VirtualHosts {
+			for _, route := range host.Routes {
+				if route.Role == ir.RoleCopy {
+					copies[route] = true
+					uses++
+				}
+			}
+		}
+		testenv.Equal(t, "copies, their uses and the notes", []int{len(copies), uses, len(r.Diagnostics)}, []int{1, hosts + 2, 1})
+	}
+}

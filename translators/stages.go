@@ -43,7 +43,7 @@ type policyAttacher interface {
 // bypassCloser is a *bypass.Stage.
 type bypassCloser interface {
 	GuardOverlaps(*snapshot.Snapshot, *ir.Program) (*ir.Program, []snapshot.Diagnostic)
-	ReserveIdentityHeaders(*ir.Program) *ir.Program
+	ReserveIdentityHeaders(*snapshot.Snapshot, *ir.Program) (*ir.Program, []snapshot.Diagnostic)
 	MatchEncodedQueries(*snapshot.Snapshot, *ir.Program) (*ir.Program, []snapshot.Diagnostic)
 	DropWrittenQueries(*ir.Program) *ir.Program
 	CheckSharedHosts(*snapshot.Snapshot, *ir.Program) []snapshot.Diagnostic

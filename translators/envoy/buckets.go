@@ -66,7 +66,7 @@ func (e *Emitter) bucketsOf(r *ir.Route, set *guards.Set) *corev3.Metadata {
 // routeIdentity returns the properties of a route that its copies in other virtual hosts have too, and that edits of other routes
 // do not change. The name of a rule's route contains its position.
 func routeIdentity(r *ir.Route) any {
-	match, name := r.Match, r.Name
+	match, name := *cmp.Or(r.RuleMatch, &r.Match), r.Name
 	match.Fraction = nil
 	match.Headers = slices.Concat(slices.DeleteFunc(slices.Clone(match.Headers), func(h ir.ValueMatch) bool { return h.Name == ":authority" }))
 	if r.Rule != 0 {

@@ -25,7 +25,7 @@ func (r *Route) Blocking() Blocking {
 	switch {
 	case d.FromPolicy: // A policy can hide a path with 404.
 		return BlockedByChoice
-	case hasClosingStatus && d.Body == "":
+	case hasClosingStatus && d.Body == "", r.RejectsSpellings():
 		return FailedClosed
 	case d.Status == http.StatusForbidden || d.Status >= http.StatusInternalServerError:
 		return BlockedByChoice

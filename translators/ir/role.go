@@ -27,6 +27,8 @@ const (
 	RoleRuleRedirect
 	// RoleCopy is a rule for some of its requests, with the guards of another rule.
 	RoleCopy
+	// RoleSpelling is a guarded rule, or a redirect in front of it, for another letter case or a final slash.
+	RoleSpelling
 	// RolePreflight responds to the CORS preflight requests of a rule.
 	RolePreflight
 )
@@ -40,6 +42,10 @@ func (r *Route) IsBuiltIn() bool {
 func (r *Route) RejectsSpellings() bool {
 	return r.Role == RoleRejection && r.Direct.Reason == ReasonAmbiguous
 }
+
+// IsForSpellings reports whether the compiler has added the route to reject or serve other spellings of a rule. Such routes come
+// and go with that rule's guards, so reports leave them out.
+func (r *Route) IsForSpellings() bool { return r.Role == RoleSpelling || r.RejectsSpellings() }
 
 // Restore gives a Wasm module's version of a route the role of the original, and the fields of its direct response that JSON omits.
 // A module chooses the original by its name, so a route with another path or destination gets neither: it would skip its guards as

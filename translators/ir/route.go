@@ -24,6 +24,8 @@ type Route struct {
 	Own bool `json:"own,omitempty"`
 	// Role is RoleRule unless the gateway has added the route.
 	Role Role `json:"-"`
+	// RuleMatch is set for RoleCopy and RoleSpelling. It is the match of the copied rule, whose rate limit buckets the route shares.
+	RuleMatch *Match `json:"-"`
 	// Rule is the number of the rule in an HTTPRoute or GRPCRoute, starting at 1. It is 0 for other routes.
 	Rule uint32 `json:"-"`
 	// Defaults are added by the back end.
@@ -99,11 +101,18 @@ type ValueMatch struct {
 	Invert bool      `json:"invert,omitempty"`
 	// IgnoreCase compares exact, prefix and suffix values without regard to case (used for :authority).
 	IgnoreCase bool `json:"ignoreCase,omitempty"`
-	// Within is the path for which Chancery has generated this regular expression on :path. Commands show it instead.
+	// Within has the paths for which Chancery has generated this regular expression on :path, separated by WithinSeparator.
+	// Commands show them instead.
 	Within string `json:"-"`
-	// Plain is such a regular expression without the other spellings of the path.
+	// Plain is the value of each such generated condition without the other spellings of the paths.
 	Plain string `json:"-"`
 }
+
+// WithinSeparator separates the paths in ValueMatch.Within.
+const WithinSeparator = ", "
+
+// SupportsWithin reports whether the condition only supports another one that has Within, and so needs no description.
+func (v ValueMatch) SupportsWithin() bool { return v.Plain != "" && v.Within == "" }
 
 // WeightedCluster is a backend with a relative weight, which is ignored if it is the only backend.
 type WeightedCluster struct {

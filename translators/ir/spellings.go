@@ -2,8 +2,11 @@ package ir
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 const (
@@ -23,34 +26,61 @@ const AnyQuery = `(?:[?].*)?`
 var regexToken = regexp.MustCompile(`\\Q.*?(?:\\E|$)|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]\\])*\]|\\.|/`)
 
 // PathSpellings returns a regular expression for the paths that a backend can read as one that m matches, such as //admin.
-func (m *Match) PathSpellings() string {
-	path, end := m.Path, parameters
+// further are alternatives to a Path that is not a regular expression.
+func (m *Match) PathSpellings(further ...string) string {
+	paths, end := append([]string{m.Path}, further...), parameters
 	switch m.PathKind {
 	case PathRegex:
-		return "(?:" + regexToken.ReplaceAllStringFunc(path, func(token string) string {
+		return "(?:" + regexToken.ReplaceAllStringFunc(m.Path, func(token string) string {
 			if token == "/" || token == `\/` {
 				return "(?:" + slashes + ")"
 			}
 			return token
 		}) + ")" + end
 	case PathSegments:
-		path, end = strings.TrimRight(path, "/"), segmentEnd
+		for i := range paths {
+			paths[i] = strings.TrimRight(paths[i], "/")
+		}
+		end = segmentEnd
 	case PathPrefix:
 		end = ".*"
 	}
-	var b strings.Builder
 	if m.IgnoreCase {
-		b.WriteString("(?i)")
+		return "(?i)" + AnyOf(paths, spellingsOf) + end
 	}
-	for _, c := range path {
-		switch quoted := regexp.QuoteMeta(string(c)); {
-		case c == '/':
-			b.WriteString(slashes)
-		case strings.ContainsRune(delimiters, c):
-			fmt.Fprintf(&b, "(?i:%s|%%%x)", quoted, c)
-		default:
-			b.WriteString(quoted)
-		}
+	return AnyOf(paths, spellingsOf) + end
+}
+
+// spellingsOf returns a regular expression for the spellings of one character.
+func spellingsOf(c string) string {
+	switch {
+	case c == "/":
+		return slashes
+	case strings.Contains(delimiters, c):
+		return fmt.Sprintf("(?i:%s|%%%x)", regexp.QuoteMeta(c), c)
 	}
-	return b.String() + end
+	return regexp.QuoteMeta(c)
+}
+
+// AnyOf returns a regular expression for the texts, which has each common prefix once. patternOf gets one character.
+func AnyOf(texts []string, patternOf func(string) string) string {
+	rests := map[string][]string{}
+	for _, text := range texts {
+		_, size := utf8.DecodeRuneInString(text)
+		rests[text[:size]] = append(rests[text[:size]], text[size:])
+	}
+	_, canEnd := rests[""]
+	delete(rests, "")
+	var branches []string
+	for _, first := range slices.Sorted(maps.Keys(rests)) {
+		branches = append(branches, patternOf(first)+AnyOf(rests[first], patternOf))
+	}
+	pattern := strings.Join(branches, "|")
+	switch {
+	case canEnd && pattern != "":
+		return "(?:" + pattern + ")?"
+	case len(branches) > 1:
+		return "(?:" + pattern + ")"
+	}
+	return pattern
 }

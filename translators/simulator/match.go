@@ -267,6 +267,9 @@ func (x *normalizedRequest) describeMatch(m *ir.Match) string {
 	}
 	for i := range m.Headers {
 		h := &m.Headers[i]
+		if h.SupportsWithin() {
+			continue
+		}
 		if h.Within != "" {
 			fmt.Fprintf(&b, ", within %q", h.Within)
 			continue

@@ -102,7 +102,7 @@ func (s *side) pathsOf(route snapshot.Ref) (prefixes []string) {
 		return []string{""}
 	}
 	for _, r := range s.routes()[route] {
-		if r.Redirect == nil && !r.RejectsSpellings() {
+		if r.Redirect == nil && !r.IsForSpellings() {
 			// Chancery reads a regular expression in an Ingress as text, unless a Wasm module translates it.
 			prefix := r.Match.CommonPrefix()
 			prefixes = append(prefixes, strings.TrimRight(prefix[:strings.IndexAny(prefix+"(", "([.*?")], "/"))

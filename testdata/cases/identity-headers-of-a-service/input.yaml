@@ -1,5 +1,5 @@
 # /public removes x-user, and x-staff although the Secret of that guard is missing. It keeps Authorization.
-# Another Service, another host and another namespace's route remove nothing.
+# So does the Service's open route on another host. Another Service and another namespace's route remove nothing.
 {apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {name: chancery}, spec: {controllerName: chancery.dev/gateway-controller}}
 ---
 apiVersion: gateway.networking.k8s.io/v1

@@ -1,4 +1,4 @@
-# A header rule, a regular expression and a stripped prefix inherit the guard of /admin. Other spellings are rejected beside it.
+# A header rule, a regular expression and a stripped prefix inherit the guard of /admin. Other spellings need it too.
 {apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {name: chancery}, spec: {controllerName: chancery.dev/gateway-controller}}
 ---
 apiVersion: gateway.networking.k8s.io/v1

@@ -156,6 +156,9 @@ func (x *backendIndex) routesTo(service string) []servedRoute {
 			for _, v := range s.config.VirtualHosts {
 				s.host = v.Name
 				for _, r := range v.Routes {
+					if r.IsForSpellings() {
+						continue
+					}
 					for i, name := range s.services(r) {
 						if i < len(r.Forward.Clusters) {
 							x.clusters[name] = s.cluster(r.Forward.Clusters[i].Cluster)

@@ -194,7 +194,10 @@ func conditions(m *ir.Match) (out []string) {
 		case h.Name == ":method" && h.Kind == ir.ValueExact && !h.Invert:
 			out = append(out, h.Value)
 		case h.Within != "":
-			out = append(out, "within "+h.Within)
+			for path := range strings.SplitSeq(h.Within, ir.WithinSeparator) {
+				out = append(out, "within "+path)
+			}
+		case h.SupportsWithin():
 		case h.Name != ir.HostHeader && !h.Invert: // The compiler adds inverted ones, for example to leave out the probes.
 			out = append(out, "header "+h.Name)
 		}

@@ -106,7 +106,7 @@ func byHostName(config *ir.RouteConfig, scheme string, key func(*ir.Route) strin
 // isListed leaves out the gateway's own redirects and rejections.
 func isListed(r *ir.Route) bool {
 	isWritten := !r.Own && len(r.Origins) > 0
-	return isWritten || r.Forward != nil
+	return (isWritten || r.Forward != nil) && !r.IsForSpellings()
 }
 
 func hostNames(r *ir.Route, v *ir.VirtualHost) []string {

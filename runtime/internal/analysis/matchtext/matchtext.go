@@ -17,6 +17,9 @@ func Describe(m *ir.Match) string {
 			method = h.Value + " "
 			continue
 		}
+		if h.SupportsWithin() {
+			continue
+		}
 		if h.Within != "" {
 			parts = append(parts, "within "+h.Within)
 			continue

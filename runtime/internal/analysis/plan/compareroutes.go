@@ -101,7 +101,7 @@ func httpPlacements(l *ir.Listener, chain *ir.FilterChain, config *ir.RouteConfi
 
 // isUsers is false for the probes, and for the responses that Chancery puts beside a route, such as its redirect to HTTPS.
 func isUsers(r *ir.Route) bool {
-	if len(r.Origins) == 0 || r.IsBuiltIn() || slices.Contains([]string{"Listener", "Gateway"}, r.Origins[0].Kind) {
+	if len(r.Origins) == 0 || r.IsBuiltIn() || r.IsForSpellings() || slices.Contains([]string{"Listener", "Gateway"}, r.Origins[0].Kind) {
 		return false
 	}
 	return !r.Own || isClosed(r)

@@ -149,7 +149,7 @@ func (c *collector) match(p place, m *ir.Match) {
 	c.add(p.named("path"), path)
 	for _, h := range m.Headers {
 		switch {
-		case selectsHosts(h):
+		case selectsHosts(h), h.SupportsWithin():
 		case h.Within != "":
 			c.add(p.named("within"), h.Within)
 		case h.Name == ":method":

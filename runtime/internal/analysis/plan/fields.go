@@ -292,7 +292,7 @@ var fields = map[string]field{
 
 // notWalked lists the fields that have code of their own, or are not settings. The tests give the reasons for the latter.
 var notWalked = map[string]string{
-	"Route":              "Name Match Forward Role Rule Defaults Split Policies Filters Features Origins Sources ClearText",
+	"Route":              "Name Match Forward Role RuleMatch Rule Defaults Split Policies Filters Features Origins Sources ClearText",
 	"Forward":            "Clusters TimeoutMillis",
 	"WeightedCluster":    "Cluster Weight",
 	"Mirror":             "Origins",

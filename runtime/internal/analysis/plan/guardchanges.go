@@ -45,7 +45,9 @@ func (f *Follower) compareGuards(c *comparer) (changes []GuardChange) {
 		}
 		pair := [2]*servedRoute{before.servedRoute, p.servedRoute}
 		isUnchanged := p.route == before.route && p.chain == before.chain
-		if isUnchanged || isCompared[pair] {
+		// Two copies with other paths need not be versions of each other. The rules that own their guards are compared anyway.
+		isOtherCopy := p.route != nil && p.route.Role == ir.RoleCopy && p.match != before.match
+		if isUnchanged || isOtherCopy || isCompared[pair] {
 			continue
 		}
 		isCompared[pair] = true

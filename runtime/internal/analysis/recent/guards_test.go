@@ -156,7 +156,7 @@ func TestChangeHasItsGuardsAndPublicHosts(t *testing.T) {
 			}
 			testenv.Equal(t, "the record", g.access(earlier), c.access)
 			testenv.Equal(t, "the Events", g.events(), c.events)
-			testenv.Equal(t, "widens", slices.ContainsFunc(g.List().Changes, recent.Change.Widens), strings.Contains(c.access, "lost guard"))
+			testenv.Equal(t, "widens", slices.ContainsFunc(g.List().Changes, recent.Change.Widens), c.events != "")
 		})
 	}
 }

@@ -50,7 +50,7 @@ func summarize(o *snapshot.Object, routes map[*ir.Route]*routeCount) *usage {
 	var isPassive bool
 	rules := map[ruleID]ruleUsage{}
 	for r, n := range routes {
-		if isHTTPSRedirect(r) || lacksHost(r) {
+		if isHTTPSRedirect(r) || r.IsForSpellings() || lacksHost(r) {
 			continue
 		}
 		if !slices.Contains(r.Origins, o.Ref) { // a canary with weight 0, or a shadow Mapping

@@ -160,9 +160,9 @@ func testOverlapsAndSpellings(t *testing.T) {
 		401: `a.test/admin|x-beta=1 a.test/admin/a.js a.test/admin/users;.js a.test/admin/a.JS a.test/ADMIN/a.js a.test//admin/a.js a.test/shop/admin
 			a.test/shop/admin?a a.test/shop//Admin/a a.test/shop/export/ a.test/shop/admin/publicity a.test/shop/admin/a?/admin/public
 			query.test/?action=admin rpc.test/s/M|content-type=application/grpc m-a.test/admin|x-beta=1 m-a.test/shop/admin m-a.test/shopadmin
-			method.test/admin/a.js`,
-		403: `a.test/ADMIN a.test/aDmin/a?b a.test/export/ a.test/Export%2F a.test./admin|x-any=1 A.test.:80//Admin|x-any=1 whole.test./|x-any=1
-			links.test/Admin|x-beta=1 links.test//admin upper.test/ADMIN query.test/?action=%61dmin query.test/?%61ction=admin
+			method.test/admin/a.js a.test/ADMIN a.test/aDmin/a?b a.test/export/ links.test/Admin|x-beta=1 upper.test/ADMIN`,
+		403: `a.test//ADMIN a.test/export// a.test/Export%2F a.test./admin|x-any=1 A.test.:80//Admin|x-any=1 whole.test./|x-any=1
+			links.test//Admin|x-beta=1 links.test//admin query.test/?action=%61dmin query.test/?%61ction=admin
 			query.test/?action=x&action=admin query.test/?action=view&action=admin metrics.test/metrics/a.js metrics.test/shop/metrics
 			m-a.test/shop../admin m-b.test/pub../admin m-b.test/pub.%2e m-b.test/files../admin`,
 		503: "broken.test/admin|x-beta=1 broken.test/admin/a.js broken.test/shop/admin",
@@ -175,8 +175,8 @@ func testOverlapsAndSpellings(t *testing.T) {
 		objects = append(objects, siteWithRules(name, withKey, ruleFor("guarded", onPrefix(path), toWeb), root, scripts))
 		site := " " + name + ".test"
 		want[200] += site + path + "x" + site + "/x" + path
-		want[401] += site + path + "/a.js"
-		want[403] += site + strings.ReplaceAll(path, "/", "//") + site + strings.ToUpper(path) + "?a"
+		want[401] += site + path + "/a.js" + site + strings.ToUpper(path) + "?a"
+		want[403] += site + strings.ReplaceAll(path, "/", "//")
 	}
 	s := startCompared(t, objects...)
 	for status, targets := range want {

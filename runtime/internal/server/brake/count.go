@@ -213,7 +213,7 @@ func (x *routing) identify(r *ir.Route) *servedRoute {
 		return served
 	}
 	ref := r.Origins[max(0, slices.IndexFunc(r.Origins, snapshot.Ref.IsRoute))]
-	if source, ok := x.source(ref); ok && !r.IsBuiltIn() {
+	if source, ok := x.source(ref); ok && !r.IsBuiltIn() && !r.IsForSpellings() {
 		match := r.Match
 		match.Fraction = nil
 		served = &servedRoute{routeID{object: ref, rule: r.Rule}, routeKey{source, r.Name}, routeKey{source, trace.Match(&match)}}

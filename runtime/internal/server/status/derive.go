@@ -112,6 +112,7 @@ func (w *Writer) derive(o selection) {
 	addExpiredCertificates(outcomes, o.Findings)
 	addPolicyWarnings(outcomes, o.Findings)
 	addOwnWarnings(outcomes, o.Findings)
+	addRuleNotes(outcomes, o.Findings)
 	w.assignOwnership(outcomes, o.Observation)
 	w.derived += len(outcomes)
 	maps.Copy(w.wanted, outcomes)

@@ -7,6 +7,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/frontend/ingress"
 )
 
 // reasonWarning is the reason of the Event for the warnings that addOwnWarnings records.
@@ -38,6 +39,23 @@ func addOwnWarnings(outcomes map[snapshot.Ref]Outcome, diagnostics []snapshot.Di
 		outcome.ownWarnings = join(outcome.ownWarnings, serving.Sentence(d))
 		if reason := unusedReasons[d.Code]; reason != "" && kind == policy.KindException {
 			outcome.unused = notice{reason, d.Message}
+		}
+		outcomes[d.Object] = outcome
+	}
+}
+
+// addRuleNotes puts the effects of other rules' guards into a route's status. An Ingress has no conditions, so it gets an Event.
+func addRuleNotes(outcomes map[snapshot.Ref]Outcome, diagnostics []snapshot.Diagnostic) {
+	for i := range diagnostics {
+		d := &diagnostics[i]
+		outcome, ok := outcomes[d.Object]
+		if !ok || outcome.Foreign || d.Severity != snapshot.Info || !problem.IsFromOtherRule(d.Code) {
+			continue
+		}
+		if d.Object.GroupKind() == ingress.Kind {
+			outcome.ownWarnings = join(outcome.ownWarnings, serving.Sentence(d))
+		} else {
+			outcome.Warnings = join(outcome.Warnings, serving.Sentence(d))
 		}
 		outcomes[d.Object] = outcome
 	}

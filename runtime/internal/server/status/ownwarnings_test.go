@@ -66,3 +66,20 @@ func TestLoweredBufferGivesTheRouteAnEvent(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusNamesAnInheritedGuard(t *testing.T) {
+	t.Parallel()
+	const parent, web = "parentRefs: [{name: g, namespace: default}]", "backendRefs: [{name: web, port: 80}]"
+	cluster, w := newObserver(t, platform...), newDeriver()
+	cluster.put("Service app/web ports: [{port: 80}]",
+		"HTTPRoute app/main "+parent+", rules: [{"+web+"}]",
+		"HTTPRoute app/canary "+parent+", rules: [{matches: [{headers: [{name: x-canary, value: a}]}], "+web+"}]")
+	canary := snapshot.Ref{Group: "gateway.networking.k8s.io", Kind: "HTTPRoute", Namespace: "app", Name: "canary"}
+	if got := w.refreshed(cluster.observe()).wanted[canary].Warnings; got != "" {
+		t.Errorf("without a guard, the status has %q", got)
+	}
+	cluster.put("RoutePolicy app/p targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: main}], ipAllow: [10.0.0.0/8]")
+	if got := w.refreshed(cluster.observe()).wanted[canary].Warnings; !strings.Contains(got, "CH-ATTACH-721") {
+		t.Errorf("the status has %q, want the note about the inherited guard", got)
+	}
+}

@@ -41,6 +41,11 @@ func IsIgnoredLists(c *snapshot.Code) bool { return c.ID == "CH-ATTACH-071" }
 // IsLoweredBuffer selects a route's setting that its Tenant's maxBufferedBytes has lowered.
 func IsLoweredBuffer(c *snapshot.Code) bool { return c.ID == "CH-TENANT-015" }
 
+// IsFromOtherRule selects the notes about a guard that a rule inherits, and about an identity header that it removes.
+func IsFromOtherRule(c *snapshot.Code) bool {
+	return c.ID == "CH-ATTACH-721" || c.ID == "CH-ATTACH-722"
+}
+
 // IsMissingIdentity selects an authorization rule on a route without a login.
 func IsMissingIdentity(c *snapshot.Code) bool { return c.ID == "CH-ATTACH-501" }
 

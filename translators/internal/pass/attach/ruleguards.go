@@ -2,6 +2,7 @@ package attach
 
 import (
 	"cmp"
+	"fmt"
 	"net/http"
 	"slices"
 
@@ -49,6 +50,21 @@ func (g RuleGuard) RestrictedPaths() []string {
 		return nil
 	}
 	return restrictedBy(g.layer.RoutePolicy)
+}
+
+// IsOfOriginal reports whether the rule is a canary, which has the guard from the rule that it copies.
+func (g RuleGuard) IsOfOriginal() bool { return g.layer != nil && g.layer.level == levelOriginalRule }
+
+// Key is equal for two guards that have the same effect on a heir.
+func (g RuleGuard) Key() string {
+	if g.layer == nil {
+		return fmt.Sprintf("%v %p;", g.ID, g.feature)
+	}
+	key := fmt.Sprintf("%p;", g.layer.RoutePolicy)
+	if slices.ContainsFunc(g.layer.Guards, func(g ir.PolicyGuard) bool { return limitsPerTarget(g.Feature) }) {
+		key += fmt.Sprint(g.layer.target, g.layer.section, ";")
+	}
+	return key
 }
 
 // Rules finds and moves the guards in one program.
@@ -134,13 +150,21 @@ func restrictedBy(p *ir.RoutePolicy) (prefixes []string) {
 
 // IsTranslated reports whether the guard comes from another gateway's policy or from an Ingress annotation.
 func (g RuleGuard) IsTranslated() bool {
-	source := g.ID.Origin
-	if g.layer != nil {
-		if isForeign(g.layer.RoutePolicy) {
-			return true
-		}
-		source = g.layer.Origin.Root().Ref
+	if g.layer == nil {
+		return isTranslatedFrom(g.ID.Origin)
 	}
+	return isForeign(g.layer.RoutePolicy) || isTranslatedFrom(g.layer.Origin.Root().Ref)
+}
+
+// IsTranslated is RuleGuard.IsTranslated for the origin of a feature.
+func IsTranslated(objects *snapshot.Snapshot, origin ir.Origin) bool {
+	if o := objects.Get(origin.GroupKind(), origin.Namespace, origin.Name); o != nil {
+		origin = o.Root().Ref
+	}
+	return isTranslatedFrom(origin)
+}
+
+func isTranslatedFrom(source ir.Origin) bool {
 	return source.Kind == "Ingress" || api.IsForeignPolicy(source.GroupKind())
 }
 

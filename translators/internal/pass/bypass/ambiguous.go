@@ -20,7 +20,8 @@ var codeSpellings = snapshot.Notice.Code("CH-ATTACH-010", "Other spellings of a 
 	"Shorten the match, give the wider route the same guards, or raise regex_max_size.")
 
 // RejectAmbiguous adds routes that respond with 403 to requests such as "//admin". Envoy does not match these with a guarded or
-// closed route for "/admin", but the backend of a wider route can serve them as that path.
+// closed route for "/admin", but the backend of a wider route can serve them as that path. Where it can, it sends
+// another letter case or a final slash to the guarded rule instead.
 func (s *Stage) RejectAmbiguous(p *ir.Program) (*ir.Program, []snapshot.Diagnostic) {
 	if limit := p.Bootstrap.RegexLimit(); limit != s.spellings.limit {
 		s.spellings, s.ambiguous = spellingCache{limit: limit, routes: routecache.New[*rejections]()}, ir.Rewriter[ambiguousTable]{}
@@ -125,7 +126,8 @@ func (x *spellingPass) reject(own, dotted []*ir.Route) rewrittenList {
 			protected = append(protected, i)
 		}
 	}
-	index := &routeIndex{spellingPass: x, routes: routes, dotted: len(dotted), authService: authService, before: map[int][]*ir.Route{}}
+	index := &routeIndex{spellingPass: x, routes: routes, own: own, dotted: len(dotted), authService: authService,
+		before: map[int][]*ir.Route{}, covered: map[int]int{}}
 	if len(protected) > 0 {
 		index.fill(protected)
 	}
@@ -138,12 +140,18 @@ func (x *spellingPass) reject(own, dotted []*ir.Route) rewrittenList {
 				Message: fmt.Sprintf("in another spelling, such as with repeated slashes, %q reaches a wider route without this route's guards", r.Match.Path)})
 		}
 	}
+	t.diagnostics = append(t.diagnostics, index.warnings...)
+	var lastCopy *ir.Route
 	for i, r := range own {
+		if r.Role == ir.RoleCopy {
+			lastCopy = r
+		}
 		if !mayMakeDotSegment(r) {
 			continue
 		}
 		// As /../admin, the request /shop../admin would skip the guard that /shop/admin inherits.
-		hasGuardedPart := (i > 0 && isPartOfCopy(own[i-1])) || slices.ContainsFunc(r.Features, (*ir.Feature).RestrictsPaths)
+		hasCopy := lastCopy != nil && lastCopy.Name == r.Name && sameRule(lastCopy, r)
+		hasGuardedPart := hasCopy || slices.ContainsFunc(r.Features, (*ir.Feature).RestrictsPaths)
 		if hasGuardedPart || leavesDirectory(r) {
 			index.add(len(dotted)+i, x.spellings.of(r).ofDotSegments())
 		}

@@ -64,6 +64,7 @@ func TestSpellingsOfAHost(t *testing.T) {
 
 func TestRejectAmbiguous(t *testing.T) {
 	auth, other := passtest.Policy("p", "a").Guards[0].Feature, passtest.Policy("q", "a").Guards[0].Feature
+	other.BasicAuth.Users.Name = "other"
 	prefix := func(path string, features ...*ir.Feature) *ir.Route {
 		return passtest.Forwarding(ir.PathPrefix, path, passtest.MappingRef).WithFeatures(features...)
 	}
@@ -109,10 +110,48 @@ func TestRejectAmbiguous(t *testing.T) {
 		p, diagnostics := New(&attach.Stage{}).RejectAmbiguous(&ir.Program{RouteConfigs: []*ir.RouteConfig{{VirtualHosts: []*ir.VirtualHost{{Routes: c.routes}}}}})
 		var got []string
 		for _, r := range p.RouteConfigs[0].VirtualHosts[0].Routes {
+			if r.Role == ir.RoleSpelling {
+				continue
+			}
 			got = append(got, strings.Replace(r.Name, ir.AmbiguousRouteName, "!", 1))
 		}
 		if strings.Join(got, " ") != c.want || len(diagnostics) != c.warnings {
 			t.Errorf("%s: got %q with %v, want %q with %d warnings", name, got, diagnostics, c.want, c.warnings)
 		}
+	}
+}
+
+func TestOtherLetterCaseIsNotServedBesideAClosingOrInClearText(t *testing.T) {
+	t.Parallel()
+	admin := passtest.Forwarding(ir.PathSegments, "/admin", passtest.HTTPRef).WithFeatures(passtest.PasswordGuard)
+	root := passtest.Forwarding(ir.PathSegments, "/", passtest.HTTPRef)
+	for _, r := range []*ir.Route{admin, root} {
+		r.Forward.Clusters = []ir.WeightedCluster{{Cluster: "web"}}
+	}
+	closing := (&ir.Route{Role: ir.RoleRejection, Match: admin.Match}).Closed(503, true).Because(ir.ReasonFailClosed)
+	closing.Direct.Replaces = admin
+	redirect := &ir.Route{Role: ir.RoleRuleRedirect, Own: true, Match: admin.Match, Redirect: &ir.Redirect{HTTPS: true}, Origins: admin.Origins}
+	for name, c := range map[string]struct {
+		first *ir.Route
+		want  string
+	}{"closed": {closing, "403"}, "redirected": {redirect, "redirect forward 403"}} {
+		t.Run(name, func(t *testing.T) {
+			p, _ := New(&attach.Stage{}).RejectAmbiguous(passtest.ProgramOf(c.first, admin, root))
+			var got []string
+			for _, r := range passtest.FirstHost(p).Routes {
+				switch {
+				case !r.IsForSpellings():
+				case r.Redirect != nil:
+					got = append(got, "redirect")
+				case r.Forward != nil:
+					got = append(got, "forward")
+				default:
+					got = append(got, "403")
+				}
+			}
+			if strings.Join(got, " ") != c.want {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+		})
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
@@ -17,11 +18,12 @@ import (
 )
 
 // A backend cannot tell which rule has sent a request. If a login on /account sets x-user, the backend trusts that header on / too.
-// So the other routes of the host to the same Service remove the client's value.
+// So the other routes of the host to the same Service remove the client's value. identityports.go extends that to other hosts.
 
 // identityCache holds the results of ReserveIdentityHeaders.
 type identityCache struct {
 	tables   ir.Rewriter[identityTable]
+	ports    portIdentities
 	clusters []*ir.Cluster
 	grants   *tenancy.Grants
 	// active is set once a program had an identity header. Until then, searched has the route configurations of the last program.
@@ -33,38 +35,58 @@ type identityCache struct {
 type identityTable struct {
 	routes        []*ir.Route
 	hasIdentities bool
+	entry         entryGuards
 	// replaced lets the changed routes keep their pointers.
+	replaced map[*ir.Route]*ir.Route
+	notes    []ruleNote
+}
+
+// identityPass is one run of ReserveIdentityHeaders.
+type identityPass struct {
+	*Stage
+	program  *ir.Program
+	services *serviceFinder
+	// replaced lets the virtual hosts that share a route also share its replacement.
 	replaced map[*ir.Route]*ir.Route
 }
 
-// ReserveIdentityHeaders makes each route remove the identity headers that its Service gets from the host's other routes.
-func (s *Stage) ReserveIdentityHeaders(p *ir.Program) *ir.Program {
+// ReserveIdentityHeaders makes each route remove the identity headers that its Service gets from other routes.
+func (s *Stage) ReserveIdentityHeaders(objects *snapshot.Snapshot, p *ir.Program) (*ir.Program, []snapshot.Diagnostic) {
 	c := &s.identities
 	if !c.active && !routecache.AddsRoute(c.searched, p.RouteConfigs, hasIdentityHeaders) {
 		c.searched = p.RouteConfigs
-		return p
+		return p, nil
 	}
-	inputsChanged := c.grants != s.policies.Grants || !slices.Equal(c.clusters, p.Clusters)
+	grantsChanged, clustersChanged := c.grants != s.policies.Grants, !slices.Equal(c.clusters, p.Clusters)
 	c.active = true
 	c.searched = nil
 	c.clusters = p.Clusters
 	c.grants = s.policies.Grants
-	services := &serviceFinder{s.policies.Destinations(p)}
-	shared := map[routecache.List]identityTable{}
-	return c.tables.Routes(p, func(t *ir.RouteTable[identityTable]) {
-		routes := t.Host.Routes
-		mayHaveOtherResult := inputsChanged && t.State.hasIdentities
-		outdated := t.Changed || mayHaveOtherResult
-		if !outdated || len(routes) == 0 {
-			return
+	portsChanged := c.ports.update(objects, p, clustersChanged)
+	x := &identityPass{Stage: s, program: p, services: &serviceFinder{s.policies.Destinations(p)}, replaced: map[*ir.Route]*ir.Route{}}
+	type sharedKey struct {
+		routes routecache.List
+		entry  entryGuards
+	}
+	shared := map[sharedKey]identityTable{}
+	var notes []ruleNote
+	out := c.tables.Routes(p, func(t *ir.RouteTable[identityTable]) {
+		routes, entry := t.Host.Routes, c.ports.entries[t.Config.Name]
+		mayHaveOtherResult := portsChanged || grantsChanged || entry != t.State.entry || (clustersChanged && t.State.hasIdentities)
+		switch {
+		case len(routes) == 0:
+			t.State = identityTable{}
+		case t.Changed || mayHaveOtherResult:
+			key := sharedKey{routecache.ListOf(routes), entry}
+			if shared[key].routes == nil {
+				shared[key] = x.reserveInTable(routes, entry, t.State)
+			}
+			t.State = shared[key]
+			t.Routes = t.State.routes
 		}
-		key := routecache.ListOf(routes)
-		if shared[key].routes == nil {
-			shared[key] = s.reserveInTable(routes, t.State, services)
-		}
-		t.State = shared[key]
-		t.Routes = t.State.routes
+		notes = append(notes, t.State.notes...)
 	})
+	return out, snapshot.SortDiagnostics(reportRemoved(objects, notes))
 }
 
 // withGuardsAndBackends returns the route as its author wants it, so that a missing Secret does not end the removal of its headers.
@@ -80,31 +102,42 @@ func hasIdentityHeaders(r *ir.Route) bool {
 	return slices.ContainsFunc(withGuardsAndBackends(r).Features, func(f *ir.Feature) bool { return len(f.Traits().IdentityHeaders) > 0 })
 }
 
-func (s *Stage) reserveInTable(routes []*ir.Route, last identityTable, services *serviceFinder) identityTable {
-	if !slices.ContainsFunc(routes, hasIdentityHeaders) {
-		return identityTable{routes: routes}
-	}
+func (x *identityPass) reserveInTable(routes []*ir.Route, entry entryGuards, last identityTable) identityTable {
+	next := identityTable{routes: routes, entry: entry}
 	index := identityIndex{byScope: map[identityScope][]trustedHeader{}, seen: map[indexedHeader]bool{}}
 	for _, r := range routes {
 		if hasIdentityHeaders(r) {
 			r = withGuardsAndBackends(r)
-			index.add(r, services.of(r))
+			index.add(r, x.services.of(r))
+			next.hasIdentities = true
 		}
 	}
-	next := identityTable{hasIdentities: true, replaced: map[*ir.Route]*ir.Route{}}
 	next.routes = ir.Replace(routes, func(r *ir.Route) *ir.Route {
 		if r.Forward == nil {
 			return r
 		}
-		removals := s.missingRemovals(r, index.find(services.of(r), requiredHost(r)))
+		var trusted []trustedHeader
+		if next.hasIdentities {
+			trusted = index.find(x.services.of(r), requiredHost(r))
+		}
+		removals := x.missingRemovals(r, append(trusted, x.identities.ports.trustedBehind(x.program, r, entry)...))
 		if len(removals) == 0 {
 			return r
 		}
-		out := last.replaced[r]
+		for _, f := range removals {
+			for _, name := range f.ReservedHeaders.Names {
+				next.notes = append(next.notes, noteOn(r, cmp.Or(f.Origins...), name))
+			}
+		}
+		out := cmp.Or(last.replaced[r], x.replaced[r])
 		if out == nil || !reflect.DeepEqual(out.Features[len(r.Features):], removals) {
 			out = r.WithFeatures(removals...)
 		}
+		if next.replaced == nil {
+			next.replaced = map[*ir.Route]*ir.Route{}
+		}
 		next.replaced[r] = out
+		x.replaced[r] = out
 		return out
 	})
 	return next
@@ -123,7 +156,7 @@ func (s *Stage) missingRemovals(r *ir.Route, trusted []trustedHeader) (removals 
 	}
 	byGuard := map[*ir.Feature]*ir.ReservedHeaders{}
 	for _, h := range trusted {
-		if traffic.ContainsHeader(settled, h.name) || !s.policies.MayAffect(h.namespace, cmp.Or(r.Origins...).Namespace) {
+		if traffic.ContainsHeader(settled, h.name) || h.isVerifiedOn(r) || !s.policies.MayAffect(h.namespace, cmp.Or(r.Origins...).Namespace) {
 			continue
 		}
 		if byGuard[h.guard] == nil {
@@ -151,6 +184,18 @@ func requiredHost(r *ir.Route) string {
 type trustedHeader struct {
 	name, namespace, host string
 	guard                 *ir.Feature
+	// route has the guard. It is nil for a route of another host.
+	route *ir.Route
+}
+
+// isVerifiedOn reports whether r sends the header to an auth server of its own, as an agent's X-Scope-OrgID is checked against its
+// token. A server that the guard's route has too, such as that of a Gateway, only wants to see the identity.
+func (h trustedHeader) isVerifiedOn(r *ir.Route) bool {
+	return h.route != nil && slices.ContainsFunc(r.Features, func(f *ir.Feature) bool {
+		isShared := func(other *ir.Feature) bool { return other.At == f.At && slices.Equal(other.Origins, f.Origins) }
+		asksForHeader := f.ExternalAuth != nil && traffic.ContainsHeader(f.ExternalAuth.RequestHeaders, h.name)
+		return asksForHeader && !slices.ContainsFunc(h.route.Features, isShared)
+	})
 }
 
 // identityScope selects headers of a Service. hosts is an exact name, wildcardHosts or everyHost.
@@ -178,7 +223,7 @@ func (x identityIndex) add(r *ir.Route, services []string) {
 	}
 	for _, guard := range r.Features {
 		for _, name := range reservableHeaders(guard) {
-			h := trustedHeader{name, cmp.Or(cmp.Or(guard.Origins...), cmp.Or(r.Origins...)).Namespace, host, guard}
+			h := trustedHeader{name, cmp.Or(cmp.Or(guard.Origins...), cmp.Or(r.Origins...)).Namespace, host, guard, r}
 			for _, service := range services {
 				x.insert(identityScope{service, hosts}, h)
 				x.insert(identityScope{service, everyHost}, h)

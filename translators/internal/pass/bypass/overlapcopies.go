@@ -2,6 +2,7 @@ package bypass
 
 import (
 	"cmp"
+	"encoding/binary"
 	"fmt"
 	"net/http"
 	"regexp"
@@ -11,19 +12,19 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/internal/literalpath"
 	"github.com/chancery-gateway/chancery/translators/internal/pass/attach"
-	"github.com/chancery-gateway/chancery/translators/internal/re2size"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // The regular expression .*\.js takes /admin/a.js from a guarded /admin, and a rule that strips /shop forwards /shop/admin as
 // /admin. Such a heir is preceded by a copy of itself that has the guards, and matches only those requests. If /admin/public is an
 // exception to the guard, a copy for that path comes first, without the guards. The copies have the order of their rules.
+// This file finds the overlaps, and overlapgroups.go lists many of them in one copy.
 
 var codeOverlap = snapshot.Closed.Code("CH-ATTACH-720", "A rule cannot inherit the guards that it overlaps",
 	"A regular expression, or a rewrite that strips a prefix, takes requests of a guarded rule to the same Service. It normally inherits the "+
 		"guards for those requests. Here, the host would need too many routes for that, or a regular expression above regex_max_size. "+
 		"The rule therefore responds with 503.",
-	"Give the rule a guard, or narrow its match so that it does not overlap the guarded rule.")
+	"Give the rule a guard that keeps strangers out, or narrow its match so that it does not overlap the guarded rule.")
 
 // A namespace gets copiesPerRoute copies for each of its routes on a virtual host, and spareCopies. It cannot use up those of another.
 const (
@@ -40,49 +41,89 @@ type overlap struct {
 
 func (o overlap) isGuarded() bool { return len(o.guards) > 0 }
 
-// withCopies returns the routes of all rules, each after its copies.
-func (t *overlapTable) withCopies() (routes []*ir.Route) {
-	index := newOverlapIndex(t.rules)
-	room := map[string]int{}
-	for _, r := range t.rules {
-		room[r.namespace()] = cmp.Or(room[r.namespace()], spareCopies) + copiesPerRoute
-	}
-	for i, heir := range t.rules {
-		var overlaps []overlap
-		if heir.inheritsInPart() {
-			overlaps = t.overlapsOf(i, index, room[heir.namespace()])
-		}
-		copies, missed := t.copiesFor(heir, overlaps, room)
-		if missed != nil {
-			routes = append(routes, t.closeHeir(heir, missed).Route)
-			continue
-		}
-		for _, copied := range copies {
-			if len(routes) == 0 || !sameMatch(routes[len(routes)-1], copied) { // An Ingress has two routes for a path.
-				routes = append(routes, copied)
-			}
-		}
-		routes = append(routes, heir.Route)
-	}
-	return routes
+// copySet has the copies for a list of rules. The virtual hosts that differ only in unrelated rules share it, as those below a
+// wildcard host often do.
+type copySet struct {
+	key string
+	// routes replace each heir that has copies or is closed.
+	routes map[*rule][]*ir.Route
+	made   []*heirRoutes
 }
 
-// copiesFor returns the copies of a heir, or else a guarded rule whose overlap exceeds a limit. It takes them from the namespace's room.
-func (t *overlapTable) copiesFor(heir *rule, overlaps []overlap, room map[string]int) (copies []*ir.Route, missed *rule) {
-	for _, o := range overlaps {
-		var copied *rule
-		if room[heir.namespace()] > 0 {
-			room[heir.namespace()]--
-			copied = t.copyFor(heir, o)
-		}
-		switch {
-		case copied != nil:
-			copies = append(copies, copied.Route)
-		case o.isGuarded():
-			return nil, t.rules[o.position]
+// copiesOf returns the copies for the rules of a virtual host.
+func (p *overlapPass) copiesOf(all []*rule) *copySet {
+	room := map[string]int{}
+	for _, r := range all {
+		room[r.namespace()] = cmp.Or(room[r.namespace()], spareCopies) + copiesPerRoute
+	}
+	rules := relevantRules(all)
+	var key []byte
+	for _, r := range rules {
+		key = binary.AppendUvarint(key, uint64(r.id))
+		key = binary.AppendUvarint(key, uint64(room[r.namespace()]))
+	}
+	if set := cmp.Or(p.sets[string(key)], p.overlaps.sets[string(key)]); set != nil {
+		return set
+	}
+	set := &copySet{key: string(key), routes: map[*rule][]*ir.Route{}}
+	t := &overlapTable{overlapPass: p, rules: rules}
+	index := newOverlapIndex(rules)
+	for i, heir := range rules {
+		if heir.inheritsInPart() {
+			set.routes[heir] = t.withCopies(i, index, room)
 		}
 	}
-	return copies, nil
+	set.made = t.made
+	p.sets[set.key] = set
+	return set
+}
+
+// relevantRules returns the heirs, the guarded rules, and the rules below those, which can be exceptions. It is empty without a heir.
+func relevantRules(all []*rule) []*rule {
+	if !slices.ContainsFunc(all, (*rule).inheritsInPart) {
+		return nil
+	}
+	var guarded []int
+	for i, r := range all {
+		if len(r.Guards) > 0 {
+			guarded = append(guarded, i)
+		}
+	}
+	index := ir.NewPathIndex(map[string][]int{allHosts: guarded}, func(i int) string { return strings.ToLower(all[i].start) })
+	return slices.DeleteFunc(slices.Clone(all), func(r *rule) bool {
+		for range index.Above(allHosts, strings.ToLower(r.start)) {
+			return false
+		}
+		return !r.inheritsInPart()
+	})
+}
+
+// withCopies returns the heir at a position after its copies, or closed if they exceed a limit. It takes them from the room of the
+// heir's namespace.
+func (t *overlapTable) withCopies(at int, index overlapIndex, room map[string]int) (routes []*ir.Route) {
+	heir, earlier := t.rules[at], len(t.made)
+	namespace := heir.namespace()
+	// No copy lists more paths than the size limit, so further overlaps cannot fit.
+	overlaps := t.overlapsOf(at, index, room[namespace]*int(t.overlaps.limit))
+	for _, g := range t.groupsOf(heir, overlaps) {
+		var made *heirRoutes
+		if room[namespace] > 0 {
+			made = t.copiesFor(heir, g)
+		}
+		fits := made != nil && len(made.rules) <= room[namespace]
+		if g.isGuarded() && (!fits || made.isIncomplete) {
+			t.made = t.made[:earlier]
+			return []*ir.Route{t.closeHeir(heir, t.rules[g.position]).Route}
+		}
+		if !fits {
+			continue // Without an exception, its path has the guard.
+		}
+		room[namespace] -= len(made.rules)
+		for _, copied := range made.rules {
+			routes = append(routes, copied.Route)
+		}
+	}
+	return append(routes, heir.Route)
 }
 
 func (r *rule) inheritsInPart() bool {
@@ -97,15 +138,14 @@ func (r *rule) takesOnlyPreflights() bool {
 
 // closeHeir replaces a heir that would serve requests of a rule without its guards.
 func (t *overlapTable) closeHeir(heir, from *rule) *rule {
-	return t.remember(inheritance{heir: heir, from: from}, func() *heirRoute {
+	return t.remember(inheritance{heir: heir, from: from}, func(made *heirRoutes) {
 		message := fmt.Sprintf("the rule for %q takes requests of the guarded rule for %q to the same Service, and cannot inherit its guards; "+
 			"it responds with 503", heir.Match.Path, from.Match.Path)
 		closed := &rule{}
 		closed.Route = heir.Closed(http.StatusServiceUnavailable, false).Because(ir.ReasonInvalidRoute)
-		return &heirRoute{closed, []snapshot.Diagnostic{
-			{Severity: snapshot.Error, Code: codeOverlap, Object: heir.Origins[0], Message: message, Help: codeOverlap.Cure},
-		}}
-	})
+		made.rules = []*rule{closed}
+		made.diagnostics = []snapshot.Diagnostic{{Severity: snapshot.Error, Code: codeOverlap, Object: heir.Origins[0], Message: message, Help: codeOverlap.Cure}}
+	}).rules[0]
 }
 
 // overlapsOf returns the overlaps of the heir at a position, in the order in which their rules would take a request. It may stop
@@ -216,93 +256,4 @@ func (t *overlapTable) exceptions(heir *rule, at int, guarded ir.Match, move *li
 
 func (r *rule) keepsPaths() bool {
 	return !r.rewrites || (len(r.moves) > 0 && r.moves[0].From == r.moves[0].To)
-}
-
-// copyFor returns the heir for the requests of one overlap, or nil if that needs too large a regular expression.
-func (t *overlapTable) copyFor(heir *rule, o overlap) *rule {
-	from := t.rules[o.position]
-	return t.remember(inheritance{heir, from, o.paths.Path}, func() *heirRoute {
-		within := t.conditionsFor(o)
-		if within == nil {
-			return &heirRoute{}
-		}
-		added := from.addedTo(heir)
-		if heir.host != "" && heir.host == from.host {
-			added = slices.DeleteFunc(added, requiresHost)
-		}
-		m := heir.Match
-		m.Headers = slices.Concat(m.Headers, added, within)
-		conditions := ir.Match{Headers: m.Headers, Query: without(from.Match.Query, m.Query)}
-		if o.isGuarded() {
-			conditions = withQuerySpellings(conditions, t.overlaps.limit)
-		}
-		m.Headers, m.Query = conditions.Headers, slices.Concat(m.Query, conditions.Query)
-		made := t.inherit(heir, m, o.guards)
-		made.rule.Role = ir.RoleCopy
-		made.rule.Features = withCallbacksOf(from, heir, made.rule.Features)
-		return made
-	})
-}
-
-// pathsKey identifies a result of conditionsFor.
-type pathsKey struct {
-	kind                  ir.PathKind
-	path                  string
-	ignoreCase, isGuarded bool
-}
-
-// conditionsFor returns the header conditions for the paths of an overlap, or nil if they are too large. A guard covers all
-// spellings of its path, and an exception only its own.
-func (p *overlapPass) conditionsFor(o overlap) []ir.ValueMatch {
-	key := pathsKey{o.paths.PathKind, o.paths.Path, o.paths.IgnoreCase, o.isGuarded()}
-	if known, ok := p.overlaps.conditions[key]; ok {
-		return known
-	}
-	plain := plainPattern(o.paths)
-	patterns := []string{plain}
-	if o.isGuarded() {
-		patterns = guardedPatterns(&o.paths, p.overlaps.limit)
-	}
-	var conditions []ir.ValueMatch
-	if patterns != nil && re2size.FitsWithQuery(patterns[0], p.overlaps.limit) {
-		conditions = onTarget(patterns...)
-		conditions[0].Within = o.paths.Path
-	}
-	for i := range conditions {
-		conditions[i].Plain = plain + ir.AnyQuery
-	}
-	p.overlaps.conditions[key] = conditions
-	return conditions
-}
-
-// withCallbacksOf gives inherited logins the paths that they have on their own rule. The defaults for the heir's match would
-// reach no route with the login.
-func withCallbacksOf(from, heir *rule, features []*ir.Feature) []*ir.Feature {
-	return ir.Replace(features, func(f *ir.Feature) *ir.Feature {
-		if f.OIDC == nil || ir.ContainsEqual(heir.Features, f) {
-			return f
-		}
-		login := *f
-		login.OIDC = new(*f.OIDC)
-		login.OIDC.RedirectPath, login.OIDC.LogoutPath = f.OIDC.Paths(&from.Match)
-		return &login
-	})
-}
-
-// plainPattern returns a regular expression for paths in only their own spelling.
-func plainPattern(paths ir.Match) string {
-	if paths.PathKind == ir.PathRegex {
-		return "(?:" + paths.Path + ")"
-	}
-	pattern := regexp.QuoteMeta(literalpath.Start(&paths))
-	if paths.IgnoreCase {
-		pattern = "(?i)" + pattern
-	}
-	switch paths.PathKind {
-	case ir.PathPrefix:
-		pattern += ".*"
-	case ir.PathSegments:
-		pattern += "(?:/.*)?"
-	}
-	return pattern
 }

@@ -18,37 +18,50 @@ import (
 // The first is the "heir", and it inherits the guards of the second. This file handles the heirs that inherit for all their
 // requests. overlapcopies.go handles regular expressions and rewrites, which inherit for some.
 
-// overlapCache holds the results of GuardOverlaps for one size limit and one set of grants.
+// overlapCache holds the results of GuardOverlaps for one size limit.
 type overlapCache struct {
-	limit  uint32
+	limit uint32
+	rules routecache.Cache[*rule]
+	// made is shared by all virtual hosts. live is its size after the last eviction.
+	made map[inheritance]*heirRoutes
+	live int
+	// lastID numbers the rules.
+	lastID uint32
+
+	// tables and sets are valid for one set of grants.
 	grants *tenancy.Grants
 	tables ir.Rewriter[overlapResult]
-	rules  routecache.Cache[*rule]
-	// conditions lasts for one run, in which many hosts can guard the same path.
-	conditions map[pathsKey][]ir.ValueMatch
+	sets   map[string]*copySet
 }
 
-// overlapResult is the result for one list of routes. made lets the next result keep the pointers of unchanged routes.
+// overlapResult is the result for one list of routes. made has the header rules, and set is nil without guards.
 type overlapResult struct {
-	rewrittenList
-	made map[inheritance]*heirRoute
+	routes []*ir.Route
+	made   []*heirRoutes
+	notes  []ruleNote
+	set    *copySet
 }
 
-// inheritance identifies a route that is made from two rules. A copy for some requests has their path.
+// inheritance identifies the routes that give a heir the guards of a rule. Copies for some requests have their paths.
 type inheritance struct {
-	heir, from *rule
-	path       string
+	heir, from    *rule
+	guards, paths string
 }
 
-type heirRoute struct {
-	// rule is nil if a regular expression would be too large.
-	rule        *rule
-	diagnostics []snapshot.Diagnostic
+// heirRoutes is the result for one inheritance.
+type heirRoutes struct {
+	key   inheritance
+	rules []*rule
+	// isIncomplete is set if the regular expression for one path would be too large.
+	isIncomplete bool
+	diagnostics  []snapshot.Diagnostic
+	notes        []ruleNote
 }
 
 // rule is a route with the facts that this pass compares.
 type rule struct {
 	attach.Rule
+	id       uint32
 	services []string
 	// paths is the result of literalpath.Of, and start that of literalpath.Start. host is that of exactHost.
 	paths       ir.Match
@@ -64,28 +77,59 @@ func (r *rule) namespace() string { return cmp.Or(r.Origins...).Namespace }
 // GuardOverlaps gives the guards of a rule to the other rules that would take its requests to the same Service.
 func (s *Stage) GuardOverlaps(objects *snapshot.Snapshot, program *ir.Program) (*ir.Program, []snapshot.Diagnostic) {
 	c := &s.overlaps
-	if limit := program.Bootstrap.RegexLimit(); limit != c.limit || s.policies.Grants != c.grants {
-		*c = overlapCache{limit: limit, grants: s.policies.Grants, rules: routecache.New[*rule]()}
+	if limit := program.Bootstrap.RegexLimit(); limit != c.limit {
+		*c = overlapCache{limit: limit, rules: routecache.New[*rule](), made: map[inheritance]*heirRoutes{}}
 	}
-	c.conditions = map[pathsKey][]ir.ValueMatch{}
-	p := &overlapPass{Stage: s, guards: s.policies.Rules(objects, program), destinations: s.policies.Destinations(program)}
-	var diagnostics []snapshot.Diagnostic
+	if s.policies.Grants != c.grants {
+		c.grants = s.policies.Grants
+		c.tables = ir.Rewriter[overlapResult]{}
+		c.sets = nil
+	}
+	p := &overlapPass{Stage: s, guards: s.policies.Rules(objects, program), destinations: s.policies.Destinations(program),
+		sets: map[string]*copySet{}, chunks: map[pathsKey][][]ir.ValueMatch{}}
+	var used []*heirRoutes
+	var notes []ruleNote
+	liveSets := map[string]*copySet{}
 	shared := map[routecache.List]overlapResult{}
 	out := c.tables.Routes(program, func(t *ir.RouteTable[overlapResult]) {
 		if t.Changed && slices.ContainsFunc(t.Routes, mayHaveGuards) && slices.ContainsFunc(t.Routes, mayInherit) {
 			key := routecache.ListOf(t.Routes)
 			if _, ok := shared[key]; !ok {
-				table := &overlapTable{overlapPass: p, last: t.State.made}
-				shared[key] = table.guard(t.Host)
+				shared[key] = p.guard(t.Host)
 			}
 			t.State, t.Routes = shared[key], shared[key].routes
 		} else if t.Changed {
 			t.State = overlapResult{}
 		}
-		diagnostics = append(diagnostics, t.State.diagnostics...)
+		used = append(used, t.State.made...)
+		notes = append(notes, t.State.notes...)
+		if set := t.State.set; set != nil && liveSets[set.key] != set {
+			liveSets[set.key] = set
+			used = append(used, set.made...)
+		}
 	})
+	c.sets = liveSets
+	c.evict(used)
 	c.rules.Sweep(program.RouteConfigs)
-	return out, snapshot.SortDiagnostics(diagnostics)
+
+	var diagnostics []snapshot.Diagnostic
+	for _, made := range used {
+		diagnostics = append(diagnostics, made.diagnostics...)
+		notes = append(notes, made.notes...)
+	}
+	return out, snapshot.SortDiagnostics(append(diagnostics, reportInherited(objects, notes)...))
+}
+
+// evict removes the routes that are no longer used, once the cache has doubled.
+func (c *overlapCache) evict(used []*heirRoutes) {
+	if len(c.made) <= 2*c.live {
+		return
+	}
+	c.made = make(map[inheritance]*heirRoutes, len(used))
+	for _, made := range used {
+		c.made[made.key] = made
+	}
+	c.live = len(c.made)
 }
 
 func mayHaveGuards(r *ir.Route) bool {
@@ -108,40 +152,64 @@ type overlapPass struct {
 	*Stage
 	guards       attach.Rules
 	destinations *attach.Destinations
+	// sets has those that this run has made. chunks caches conditionsFor, because many hosts and heirs have the same paths.
+	sets   map[string]*copySet
+	chunks map[pathsKey][][]ir.ValueMatch
 }
 
 // overlapTable is the work on one list of routes.
 type overlapTable struct {
 	*overlapPass
-	rules       []*rule
-	made, last  map[inheritance]*heirRoute
-	diagnostics []snapshot.Diagnostic
+	rules []*rule
+	// made has the results of remember.
+	made []*heirRoutes
 }
 
-func (t *overlapTable) guard(host *ir.VirtualHost) overlapResult {
-	t.made = map[inheritance]*heirRoute{}
-	t.rules = make([]*rule, len(host.Routes))
+func (p *overlapPass) guard(host *ir.VirtualHost) overlapResult {
+	t := &overlapTable{overlapPass: p, rules: make([]*rule, len(host.Routes))}
 	for i, r := range host.Routes {
-		if t.overlaps.rules.Entries[r] == nil {
-			t.overlaps.rules.Entries[r] = t.newRule(host, r)
+		if p.overlaps.rules.Entries[r] == nil {
+			p.overlaps.rules.Entries[r] = p.newRule(host, r)
 		}
-		t.rules[i] = t.overlaps.rules.Entries[r]
+		t.rules[i] = p.overlaps.rules.Entries[r]
 	}
-	routes := host.Routes
-	if slices.ContainsFunc(t.rules, func(r *rule) bool { return len(r.Guards) > 0 }) {
-		t.guardHeaderRules()
-		routes = t.withCopies()
+	result := overlapResult{routes: host.Routes}
+	if !slices.ContainsFunc(t.rules, func(r *rule) bool { return len(r.Guards) > 0 }) {
+		return result
 	}
-	if slices.Equal(routes, host.Routes) {
-		routes = host.Routes // Later passes recognize a shared list by its address.
+	for _, r := range t.rules {
+		if slices.ContainsFunc(r.Guards, attach.RuleGuard.IsOfOriginal) {
+			result.notes = append(result.notes, inheritedBy(r, slices.DeleteFunc(slices.Clone(r.Guards), isNotOfOriginal), r.Match.Path)...)
+		}
 	}
-	return overlapResult{rewrittenList{routes, t.diagnostics}, t.made}
+	t.guardHeaderRules()
+	result.made = t.made
+	result.set = p.copiesOf(t.rules)
+	var routes []*ir.Route
+	for _, r := range t.rules {
+		if replacements := result.set.routes[r]; replacements != nil {
+			routes = append(routes, replacements...)
+		} else {
+			routes = append(routes, r.Route)
+		}
+	}
+	if !slices.Equal(routes, host.Routes) { // Later passes recognize a shared list by its address.
+		result.routes = routes
+	}
+	return result
+}
+
+func isNotOfOriginal(g attach.RuleGuard) bool { return !g.IsOfOriginal() }
+
+func (p *overlapPass) nextID() uint32 {
+	p.overlaps.lastID++
+	return p.overlaps.lastID
 }
 
 func (p *overlapPass) newRule(host *ir.VirtualHost, route *ir.Route) *rule {
 	source := ruleAt(route)
 	to := p.destinations.Of(source)
-	r := &rule{Rule: p.guards.Of(host, source), services: to.Services, host: exactHost(source)}
+	r := &rule{Rule: p.guards.Of(host, source), id: p.nextID(), services: to.Services, host: exactHost(source)}
 	r.Route = route // A withheld rule passes on its guards, and inherits none.
 	r.paths = literalpath.Of(&source.Match)
 	r.start = literalpath.Start(&r.paths)
@@ -164,23 +232,36 @@ func (p *overlapPass) inheritable(heir, from *rule) (guards []attach.RuleGuard) 
 	return guards
 }
 
-// inherit returns the heir with another match and further guards.
-func (p *overlapPass) inherit(heir *rule, match ir.Match, guards []attach.RuleGuard) *heirRoute {
-	made := &heirRoute{rule: new(*heir)}
-	made.rule.Rule, made.diagnostics = p.guards.Inherit(heir.Rule, match, guards)
-	made.rule.hasInherited = true
+// inherit adds the heir with another match and further guards. example is a path for the note.
+func (p *overlapPass) inherit(made *heirRoutes, match ir.Match, guards []attach.RuleGuard, example string) *rule {
+	r := new(*made.key.heir)
+	var diagnostics []snapshot.Diagnostic
+	r.Rule, diagnostics = p.guards.Inherit(r.Rule, match, guards)
+	r.id = p.nextID()
+	r.hasInherited = true
+	made.rules = append(made.rules, r)
+	made.diagnostics = append(made.diagnostics, diagnostics...)
+	made.notes = append(made.notes, inheritedBy(r, guards, example)...)
+	return r
+}
+
+// remember returns the cached routes for the key, or else lets fill make them.
+func (t *overlapTable) remember(key inheritance, fill func(*heirRoutes)) *heirRoutes {
+	made := t.overlaps.made[key]
+	if made == nil {
+		made = &heirRoutes{key: key}
+		fill(made)
+		t.overlaps.made[key] = made
+	}
+	t.made = append(t.made, made)
 	return made
 }
 
-// remember returns the last result for the key, or else makes one.
-func (t *overlapTable) remember(key inheritance, create func() *heirRoute) *rule {
-	made := cmp.Or(t.made[key], t.last[key])
-	if made == nil {
-		made = create()
+func keyOf(guards []attach.RuleGuard) (key string) {
+	for _, g := range guards {
+		key += g.Key()
 	}
-	t.made[key] = made
-	t.diagnostics = append(t.diagnostics, made.diagnostics...)
-	return made.rule
+	return key
 }
 
 // credentialName matches the headers whose rules deliberately skip a login, because the backend checks the credential.
@@ -224,7 +305,8 @@ func (t *overlapTable) guardHeaderRule(r *rule, candidates []int) *rule {
 		}
 		guards := t.inheritable(r, from)
 		if len(guards) > 0 && (takesCallsOf || !r.addsCredentialTo(from)) {
-			return t.remember(inheritance{heir: r, from: from}, func() *heirRoute { return t.inherit(r, r.Match, guards) })
+			key := inheritance{heir: r, from: from, guards: keyOf(guards)}
+			return t.remember(key, func(made *heirRoutes) { t.inherit(made, r.Match, guards, r.Match.Path) }).rules[0]
 		}
 		if !takesCallsOf { // A call can also have the method of a later rule.
 			break

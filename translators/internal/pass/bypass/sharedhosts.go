@@ -156,7 +156,7 @@ func routedServices(p *ir.Program, routes []*ir.Route, kind string) (out []*rout
 // lackedGuard returns the kind of the first guard of other that r lacks, or "". An equal guard of another policy counts.
 func lackedGuard(r, other *ir.Route) string {
 	for _, guard := range other.Features {
-		if wouldProtect(guard.Traits(), r) && !strength.CertainlyHas(r.Features, guard, other.Features) {
+		if wouldProtect(guard.Traits(), &r.Match) && !strength.CertainlyHas(r.Features, guard, other.Features) {
 			kind, _ := guard.Config()
 			return kind
 		}
@@ -164,13 +164,13 @@ func lackedGuard(r, other *ir.Route) string {
 	return ""
 }
 
-// wouldProtect reports whether a guard would protect a request of the route. A route for /shop.Cart/ needs no guard for /metrics.
-func wouldProtect(guard ir.Traits, r *ir.Route) bool {
+// wouldProtect reports whether a guard would protect a request for the paths. A route for /shop.Cart/ needs no guard for /metrics.
+func wouldProtect(guard ir.Traits, paths *ir.Match) bool {
 	if guard.Guard != ir.GuardPaths {
 		return guard.Protects()
 	}
 	return slices.ContainsFunc(guard.Paths, func(prefix string) bool {
 		m, _ := ir.RestrictedMatch(prefix)
-		return m.MayOverlap(&r.Match)
+		return m.MayOverlap(paths)
 	})
 }

@@ -46,10 +46,10 @@ func TestHTTPRouteThatReachesTheGuardedPodsOfAGRPCRouteIsReported(t *testing.T) 
 		"a missing cluster":            {guarded, to(passtest.HTTPRef, "missing"), ""},
 		"no Service":                   {to(grpcRef, "external", passtest.PasswordGuard), to(passtest.HTTPRef, "external"), ""},
 		"an equal guard":               {guarded, to(passtest.HTTPRef, "web", passtest.GuardOf("q", "basicAuth", *passtest.PasswordGuard)), ""},
-		"another login": {guarded, to(passtest.HTTPRef, "web", passtest.GuardOf("q", "basicAuth", ir.Feature{BasicAuth: &ir.BasicAuth{Realm: "other"}}), passtest.LimitGuard),
+		"another login": {guarded, to(passtest.HTTPRef, "web", passtest.GuardOf("q", "basicAuth", ir.Feature{BasicAuth: &ir.BasicAuth{Users: ir.SecretRef{Name: "other"}}}), passtest.LimitGuard),
 			"the route reaches Service app/web without the basicAuth guard that HTTPRoute/app/r has on the same host\n" + lacks("Service app/web")},
 		"exempt clients": {guarded, to(passtest.HTTPRef, "web", &ir.Feature{BasicAuth: passtest.PasswordGuard.BasicAuth, SkipFrom: passtest.OfficeRanges}),
-			"the route reaches Service app/web without the basicAuth guard that HTTPRoute/app/r has on the same host\n" + lacks("Service app/web")},
+			lacks("Service app/web")},
 		"only a rate limit": {to(grpcRef, "web", passtest.LimitGuard), to(passtest.HTTPRef, "web"), ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -24,6 +24,8 @@ type spellingCache struct {
 type rejections struct {
 	// ofSlashes is for every wider route. ofAll adds the spellings that only some backends accept, so it is for the same Service.
 	ofSlashes, ofAll, ofDotSegments func() *ir.Route
+	// copies is the result of spelledCopies.
+	copies func() []*ir.Route
 }
 
 func (c *spellingCache) of(r *ir.Route) *rejections {
@@ -33,6 +35,7 @@ func (c *spellingCache) of(r *ir.Route) *rejections {
 			ofSlashes:     sync.OnceValue(func() *ir.Route { return ambiguousRoute(r, limit, false) }),
 			ofAll:         sync.OnceValue(func() *ir.Route { return ambiguousRoute(r, limit, true) }),
 			ofDotSegments: sync.OnceValue(func() *ir.Route { return dotSegmentRoute(r, limit) }),
+			copies:        sync.OnceValue(func() []*ir.Route { return spelledCopies(r, limit) }),
 		}
 	}
 	return c.routes.Entries[r]
@@ -74,10 +77,13 @@ func ambiguousRoute(r *ir.Route, limit uint32, all bool) *ir.Route {
 	return rejection
 }
 
+const rejectionBody = "ambiguous request: the path, host or query is another spelling of a protected one\n"
+
 // rejectionOf returns a route that rejects the requests of m. It protects the given routes, or the same objects as another rejection.
 func rejectionOf(m ir.Match, protected ...*ir.Route) *ir.Route {
 	m.Fraction = nil
 	rejection := (&ir.Route{Name: ir.AmbiguousRouteName, Role: ir.RoleRejection, Match: m, Origins: []ir.Origin{}}).Closed(http.StatusForbidden, true)
+	rejection.Direct.Body = rejectionBody
 	for _, r := range protected {
 		rejection.Direct.Protects = append(rejection.Direct.Protects, r.Causes()...)
 		if r.RejectsSpellings() {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/internal/pass/attach"
 	"github.com/chancery-gateway/chancery/translators/internal/re2size"
@@ -15,6 +16,8 @@ import (
 type routeIndex struct {
 	*spellingPass
 	routes []*ir.Route
+	// own are the routes after dotted, as they are served. A withheld rule is only in routes.
+	own []*ir.Route
 	// dotted is the number of routes at the start that belong to other virtual hosts.
 	dotted int
 	// authService is set if there is an AuthService that some of the routes bypass.
@@ -27,6 +30,11 @@ type routeIndex struct {
 	byQuery map[queryKey][]int
 	// before has the rejections that precede each position.
 	before map[int][]*ir.Route
+	// covered has the result of rejectForService for the protected routes so far.
+	covered map[int]int
+	// all has every route by its exactHost and by allHosts. It is nil until related needs it.
+	all      *ir.PathIndex[string]
+	warnings []snapshot.Diagnostic
 }
 
 // routeGroup is the routes of a host that forward to a Service, which can be attach.AnyService.
@@ -85,14 +93,21 @@ func (x *routeIndex) fill(protected []int) {
 	x.byPath = ir.NewPathIndex(groups, func(i int) string { return x.routes[i].Match.CommonPrefix() })
 }
 
-// add puts a rejection, which may be nil, before a position.
-func (x *routeIndex) add(at int, rejection *ir.Route) {
+// add puts a rejection, which may be nil, before a position. served are copies of a rule for some of its requests.
+func (x *routeIndex) add(at int, rejection *ir.Route, served ...*ir.Route) {
 	list := x.before[at]
-	// An Ingress has a second route for hosts with a port.
-	if rejection != nil && (len(list) == 0 || !sameMatch(list[len(list)-1], rejection)) {
-		x.before[at] = append(list, rejection)
+	switch last := len(list) - 1; {
+	case rejection == nil:
+	case last < 0 || !sameMatch(list[last], rejection):
+		x.before[at] = append(append(list, served...), rejection)
+	case len(served) > 0 && last > 0 && isTwinCopy(list[last-1], served[len(served)-1]):
+		x.before[at] = slices.Insert(list, last, served...)
 	}
 }
+
+// isTwinCopy is true for the copies of an Ingress path and of its second route for hosts with a port, which share a rejection.
+// An equal rejection for another route, such as one that closes the rule, must stay in front.
+func isTwinCopy(a, b *ir.Route) bool { return a.Role == ir.RoleSpelling && sameRule(a, b) }
 
 // rejectSpellings adds the rejections for route i. It returns false if one of them is too large.
 func (x *routeIndex) rejectSpellings(i int) bool {
@@ -111,6 +126,7 @@ func (x *routeIndex) rejectSpellings(i int) bool {
 		ofSlashes = x.first(i, i, []string{attach.AnyService}, isWider)
 	}
 	covered, fits := x.rejectForService(i)
+	x.covered[i] = covered
 	if ofSlashes < covered {
 		rejection := x.spellings.of(r).ofSlashes()
 		x.add(ofSlashes, rejection)
@@ -148,22 +164,32 @@ func (x *routeIndex) rejectForService(i int) (covered int, fits bool) {
 		if rejection == nil {
 			return len(x.routes), false
 		}
-		pattern := rejection.Match.Path
-		canNarrow := count < maxNarrowRejections
-		if r.Match.PathKind == ir.PathRegex {
-			pattern = beforeQuery(pattern)
-			canNarrow = canNarrow && re2size.FitsWithQuery(pattern, x.spellings.limit)
+		x.checkLowerCase(i, at)
+		var limited *ir.Route
+		if count < maxNarrowRejections && x.first(i, at, []string{attach.AnyService}, leadsElsewhere) < len(x.routes) {
+			limited = x.rejectionWithin(r, &x.routes[at].Match)
 		}
-		if !canNarrow || x.first(i, at, []string{attach.AnyService}, leadsElsewhere) == len(x.routes) {
-			x.add(at, rejection)
+		if limited == nil {
+			x.add(at, rejection, x.servedSpellings(i, at, false)...)
 			return at, true
 		}
-		x.add(at, limitedTo(rejection, pattern, &x.routes[at].Match))
+		x.add(at, limited, x.servedSpellings(i, at, true)...)
 	}
 }
 
-// limitedTo returns a rejection of the requests that both the given one and m match. pattern is the rejection's path, for onTarget.
-func limitedTo(rejection *ir.Route, pattern string, m *ir.Match) *ir.Route {
+// rejectionWithin returns a rejection of the spellings of r that m matches, or nil if that is too large.
+func (x *routeIndex) rejectionWithin(r *ir.Route, m *ir.Match) *ir.Route {
+	rejection := x.spellings.of(r).ofAll()
+	if rejection == nil {
+		return nil
+	}
+	pattern := rejection.Match.Path
+	if r.Match.PathKind == ir.PathRegex {
+		pattern = beforeQuery(pattern)
+		if !re2size.FitsWithQuery(pattern, x.spellings.limit) {
+			return nil
+		}
+	}
 	both := *m
 	both.Headers = slices.Concat(m.Headers, rejection.Match.Headers)
 	both.Query = slices.Concat(m.Query, rejection.Match.Query)
