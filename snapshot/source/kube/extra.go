@@ -72,6 +72,13 @@ func (s *Source) takeDueDelivery() bool {
 	return due
 }
 
+// restoreDueDelivery undoes takeDueDelivery for a snapshot that has to wait.
+func (s *Source) restoreDueDelivery(due bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.extra.deliveryDue = s.extra.deliveryDue || due
+}
+
 // requestedKinds returns the kinds of the last call of Also, and the number of calls so far.
 func (s *Source) requestedKinds() (map[schema.GroupKind]bool, int) {
 	s.mu.Lock()

@@ -81,11 +81,11 @@ func (s *Source) AwaitSecrets(ctx context.Context) {
 
 // hasUndeliveredSecrets checks the stages in the order in which a Secret passes them, so that it cannot miss one.
 func (s *Source) hasUndeliveredSecrets() bool {
+	s.state.mu.Lock()
+	defer s.state.mu.Unlock()
 	if s.state.secretWait(s.options.Patience) > 0 {
 		return true
 	}
-	s.state.mu.Lock()
-	defer s.state.mu.Unlock()
 	awaitsSnapshot := slices.ContainsFunc(s.state.dirty, func(r snapshot.Ref) bool {
 		return r.GroupKind() == snapshot.KindSecret || r.GroupKind() == snapshot.KindConfigMap
 	})

@@ -301,11 +301,25 @@ func (cs *clusterState) secretsSettled() bool {
 	return true
 }
 
-// secretWait returns how much longer the next snapshot should wait for Secrets that have never been read. The wait for each ends
-// limit after its read started.
-func (cs *clusterState) secretWait(limit time.Duration) time.Duration {
+// maxSecretWaits limits the whole wait of one snapshot, in units of Options.Patience. Slow reads can overlap without end.
+const maxSecretWaits = 3
+
+// snapshotOrWait is like snapshot, unless that must wait for Secrets, which it has done since waitingSince. Both steps share one
+// lock, because an edit between them would reach the snapshot without its Secret, and close its routes.
+func (cs *clusterState) snapshotOrWait(patience time.Duration, waitingSince time.Time) (s *snapshot.Snapshot, changed bool, wait time.Duration) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
+	wait = min(cs.secretWait(patience), maxSecretWaits*patience-time.Since(waitingSince))
+	if wait > 0 {
+		return nil, false, wait
+	}
+	s, changed = cs.advance()
+	return s, changed, 0
+}
+
+// secretWait returns how much longer the next snapshot should wait for Secrets that have never been read. The wait for each ends
+// limit after its read started. The caller holds the lock.
+func (cs *clusterState) secretWait(limit time.Duration) time.Duration {
 	longest := time.Duration(0)
 	for u, since := range cs.mentions.reading {
 		if u.content.readVersion == "" {

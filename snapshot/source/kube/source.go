@@ -4,6 +4,7 @@
 package kube
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -49,8 +50,9 @@ type Options struct {
 	Fallback string
 	// AllSecrets reads the content of every Secret, because a name may be computed. See also Mentions.
 	AllSecrets bool
-	// Patience is how long a snapshot waits for Secrets that are mentioned in it for the first time; default 3 s. The first
-	// snapshot must not close what an earlier run has served, so it waits until they are read or RBAC denies that.
+	// Patience is how long a snapshot waits for a Secret that is mentioned in it for the first time; default 3 s. It waits at most
+	// three times as long for all of them. The first snapshot must not close what an earlier run has served, so it waits
+	// until they are read or RBAC denies that.
 	Patience time.Duration
 	// MinInterval, if set, is the minimum time between snapshots under continuous change. Endpoint changes and the first few other
 	// changes do not wait for it. By default the consumer does the pacing.
@@ -166,6 +168,7 @@ func (s *Source) Run(ctx context.Context, deliver func(*snapshot.Snapshot)) erro
 	var notBefore time.Time // deriving snapshots blocks the watches, so it may take at most half of the time
 	pace := rate.NewLimiter(rate.Every(s.options.MinInterval), burst)
 	recorded := s.listedBefore
+	var waitingSince time.Time // zero unless the next snapshot waits for Secrets
 	for first := true; ; {
 		select {
 		case <-ctx.Done():
@@ -184,11 +187,8 @@ func (s *Source) Run(ctx context.Context, deliver func(*snapshot.Snapshot)) erro
 		if first && !s.prepareFirstSnapshot(ctx) {
 			continue
 		}
-		if wait := s.state.secretWait(s.options.Patience); wait > 0 {
-			timer.Reset(wait)
-			continue
-		}
 		if s.state.isResuming() {
+			waitingSince = time.Time{} // The edits of an outage get the whole wait for their Secrets.
 			s.prolongCatchUp()
 			timer.Reset(resumePoll)
 			continue
@@ -196,7 +196,16 @@ func (s *Source) Run(ctx context.Context, deliver func(*snapshot.Snapshot)) erro
 		recorded = s.recordListed(recorded)
 		due, started := s.takeDueDelivery(), time.Now()
 		s.delivering.Store(true)
-		if current, changed := s.state.snapshot(); changed || first || due {
+		waitingSince = cmp.Or(waitingSince, started)
+		current, changed, wait := s.state.snapshotOrWait(s.options.Patience, waitingSince)
+		if wait > 0 {
+			s.restoreDueDelivery(due)
+			s.delivering.Store(false)
+			timer.Reset(wait)
+			continue
+		}
+		waitingSince = time.Time{}
+		if changed || first || due {
 			if !endpointsOnly {
 				pace.Allow()
 			}

@@ -48,7 +48,9 @@ type watching struct {
 func start(t testing.TB, o kube.Options, prepare ...func(*kube.Source)) *watching {
 	t.Helper()
 	w := &watching{t: t, log: &bytes.Buffer{}}
-	o.Logger = slog.New(slog.NewTextHandler(&locked{w: w}, nil))
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.NewTextHandler(&locked{w: w}, nil))
+	}
 	s, err := kube.New(o)
 	if err != nil {
 		t.Fatal(err)

@@ -155,6 +155,11 @@ func (cs *clusterState) endpointsOnly() bool {
 func (cs *clusterState) snapshot() (s *snapshot.Snapshot, changed bool) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
+	return cs.advance()
+}
+
+// advance is snapshot for a caller that holds the lock.
+func (cs *clusterState) advance() (s *snapshot.Snapshot, changed bool) {
 	put := make([]*snapshot.Object, 0, len(cs.dirty))
 	var remove, postponed []snapshot.Ref
 	cs.pruneTerminating()
