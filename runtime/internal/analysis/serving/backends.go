@@ -116,8 +116,8 @@ func (t *Tracker) mayResolve(route snapshot.Ref, c *ir.Cluster) bool {
 		t.get(snapshot.Ref{Kind: snapshot.KindNamespace.Kind, Name: c.Namespace}) == nil
 }
 
-// backendProblem is like missingBackend, and also reports a Service without endpoints.
-func (t *Tracker) backendProblem(route snapshot.Ref, c *ir.Cluster) string {
+// backendProblem is like missingBackend, and also reports a Service without endpoints, followed by the hint.
+func (t *Tracker) backendProblem(route snapshot.Ref, c *ir.Cluster, hint string) string {
 	hidden := func(k snapshot.GroupKind) bool {
 		return t.hides != nil && t.hides(snapshot.Ref{Group: k.Group, Kind: k.Kind, Namespace: c.Namespace})
 	}
@@ -134,5 +134,5 @@ func (t *Tracker) backendProblem(route snapshot.Ref, c *ir.Cluster) string {
 	if t.result.Admitted.Get(snapshot.KindService, c.Namespace, c.Service).Source.Position.File != "" {
 		where = " in the input"
 	}
-	return fmt.Sprintf("Service %s/%s has no ready endpoints%s; without them, requests get status 503", c.Namespace, c.Service, where)
+	return fmt.Sprintf("Service %s/%s has no ready endpoints%s; without them, requests get status 503", c.Namespace, c.Service, where) + hint
 }

@@ -46,7 +46,7 @@ func (e *Explainer) Object(o *snapshot.Object) []string {
 		return nil
 	}
 	var found findings
-	u, p := t.usage(o), t.Problem(o)
+	p := t.Problem(o)
 	// An object that left no trace may be meant for another installation.
 	if p.Reason == NotAttached && !t.Routed(o.Ref) && t.explanations(o.Ref) == nil {
 		p.Message += "; or it belongs to another class or installation"
@@ -55,10 +55,16 @@ func (e *Explainer) Object(o *snapshot.Object) []string {
 	for _, note := range t.uselessRules(o) {
 		found.add("", Sentence(&note))
 	}
-	for _, c := range t.clustersOf(u) {
-		found.add("", t.backendProblem(o.Ref, c))
-	}
+	t.addBackendProblems(&found, o)
 	return found.sentences
+}
+
+func (t *Tracker) addBackendProblems(found *findings, o *snapshot.Object) {
+	clusters := t.clustersOf(t.usage(o))
+	hints := t.clusterIPHints(o.Ref, clusters...)
+	for _, c := range clusters {
+		found.add("", t.backendProblem(o.Ref, c, hints[c.Name]))
+	}
 }
 
 // Request returns the reasons why a simulated request fails.
@@ -86,7 +92,7 @@ func (e *Explainer) Request(trace *simulator.Trace) []string {
 		}
 		for _, share := range o.Clusters {
 			if c := ir.Find(t.program.Clusters, share.Name); c != nil {
-				found.add("", t.backendProblem(route, c))
+				found.add("", t.backendProblem(route, c, t.clusterIPHints(route, c)[c.Name]))
 			}
 		}
 	}
@@ -190,10 +196,11 @@ func (e *Explainer) indexInactive() {
 
 // customObject returns the problems of the routes that Wasm modules generate from an object.
 func (e *Explainer) customObject(source *snapshot.Object) (problems []string) {
-	if e.t.Routed(source.Ref) { // It has route fragments.
-		if p := e.t.Problem(source); p.Reason != "" {
-			problems = append(problems, p.Message)
-		}
+	if e.t.Routed(source.Ref) { // It has route fragments, or is an Ingress.
+		var found findings
+		found.add("", e.t.Problem(source).Message)
+		e.t.addBackendProblems(&found, source)
+		problems = found.sentences
 	}
 	for _, o := range e.t.result.Intermediate.Generated {
 		if o.Root().Ref != source.Ref || o.Withheld {

@@ -29,17 +29,22 @@ const (
 // Incident is one cause that fails or endangers requests now.
 type Incident struct {
 	Kind, Message string
+	// Hint continues the message with a possible fix, or is "". It can change while the cause lasts.
+	Hint string
 	// Routes are the affected route objects, sorted. There is at least one.
 	Routes []snapshot.Ref
 }
 
-type incidentKey struct{ kind, message string }
+// Text returns the message with its hint.
+func (x Incident) Text() string { return x.Message + x.Hint }
+
+type incidentKey struct{ kind, message, hint string }
 
 // incidentRoutes collects the route objects of each incident.
 type incidentRoutes map[incidentKey][]snapshot.Ref
 
 func (x incidentRoutes) add(kind, message string, route snapshot.Ref) {
-	key := incidentKey{kind, message}
+	key := incidentKey{kind: kind, message: message}
 	x[key] = append(x[key], route)
 }
 
@@ -62,10 +67,10 @@ func (t *Tracker) Incidents(routes map[snapshot.Ref]*snapshot.Object, now time.T
 	}
 	for key, refs := range found {
 		slices.SortFunc(refs, snapshot.Ref.Compare)
-		all = append(all, Incident{key.kind, key.message, slices.Compact(refs)})
+		all = append(all, Incident{key.kind, key.message, key.hint, slices.Compact(refs)})
 	}
 	slices.SortFunc(all, func(a, b Incident) int {
-		return cmp.Or(cmp.Compare(len(b.Routes), len(a.Routes)), strings.Compare(a.Kind, b.Kind), strings.Compare(a.Message, b.Message))
+		return cmp.Or(cmp.Compare(len(b.Routes), len(a.Routes)), strings.Compare(a.Kind, b.Kind), strings.Compare(a.Text(), b.Text()))
 	})
 	return all
 }
@@ -119,7 +124,9 @@ func (t *Tracker) addClosures(found incidentRoutes, o *snapshot.Object) {
 }
 
 func (t *Tracker) addBackendIncidents(found incidentRoutes, o *snapshot.Object, invalid map[string]string) {
-	for _, c := range t.clustersOf(t.usage(o)) {
+	clusters := t.clustersOf(t.usage(o))
+	hints := t.clusterIPHints(o.Ref, clusters...)
+	for _, c := range clusters {
 		ready, known := Backend{o.Ref, c}.Ready(t.result)
 		standby := activeStandby(t.result, c)
 		switch missing := t.missingBackend(o.Ref, c); {
@@ -134,7 +141,8 @@ func (t *Tracker) addBackendIncidents(found incidentRoutes, o *snapshot.Object, 
 		case missing != "":
 			found.add(incidentBackend, missing, o.Ref)
 		case known && ready == 0:
-			found.add(IncidentEndpoints, t.serviceName(o, c)+" has no ready endpoints", o.Ref)
+			key := incidentKey{IncidentEndpoints, t.serviceName(o, c) + " has no ready endpoints", hints[c.Name]}
+			found[key] = append(found[key], o.Ref)
 		}
 		if c.TLS != nil {
 			t.addCertificate(found, o, c.TLS.Certificate, invalid)

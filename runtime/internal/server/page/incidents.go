@@ -24,7 +24,7 @@ func Incidents(s State) []Incident {
 	s.Findings = withSalvagedNames(s.Findings)
 	states, incidents := routeStates(&s, s.newTracker())
 	for _, x := range inTurns(slices.Concat(denials(s.Findings, states, incidents), incidents)) {
-		incident := Incident{Kind: x.Kind, Message: x.Message}
+		incident := Incident{Kind: x.Kind, Message: x.Text()}
 		for _, route := range x.Routes {
 			incident.Routes = append(incident.Routes, route.String())
 		}
@@ -83,7 +83,7 @@ func (v *view) incidentRows(incidents []serving.Incident) (rows []incidentRow) {
 		}
 	}
 	for _, x := range inTurns(selected) {
-		rows = append(rows, incidentRow{x.Kind, x.Message, v.someLinks("incidents", sources(x.Routes))})
+		rows = append(rows, incidentRow{x.Kind, x.Text(), v.someLinks("incidents", sources(x.Routes))})
 	}
 	return rows
 }

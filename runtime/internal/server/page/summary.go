@@ -98,7 +98,7 @@ func (s *summary) causes(o *snapshot.Object) (messages []string) {
 	}
 	for _, x := range s.incidents {
 		if slices.Contains(x.Routes, o.Ref) {
-			messages = append(messages, x.Message)
+			messages = append(messages, x.Text())
 		}
 	}
 	return messages

@@ -53,6 +53,8 @@ type incidentSchedule struct {
 	routes serving.Tracker
 	// due has the time of each current cause's next Event.
 	due map[routeIncident]time.Time
+	// hints end the messages. They are not part of a cause, so that a pod that comes and goes does not restart its delay.
+	hints map[routeIncident]string
 	// observed and newest are the input of the last search.
 	observed *Observation
 	newest   *snapshot.Snapshot
@@ -78,6 +80,7 @@ func (s *incidentSchedule) update(o *Observation, now time.Time) {
 	s.routes.LostHosts = lost
 	s.routes.Update(o.Result.WithEndpoints(newest), o.Findings)
 	routes, due := s.routes.Routes(), map[routeIncident]time.Time{}
+	s.hints = map[routeIncident]string{}
 	for _, incident := range s.routes.Incidents(routes, now) {
 		n, hasEvent := incidentNotices[incident.Kind]
 		if !hasEvent {
@@ -88,6 +91,7 @@ func (s *incidentSchedule) update(o *Observation, now time.Time) {
 			written := routes[ref].Root()
 			x := routeIncident{object: written.Ref, apiVersion: written.APIVersion, uid: written.UID, notice: n}
 			due[x] = cmp.Or(s.due[x], now.Add(incidentDelay))
+			s.hints[x] = cmp.Or(s.hints[x], incident.Hint)
 		}
 	}
 	for _, x := range append(ignoredAnnotations(o), lostGuards(o)...) {
@@ -170,7 +174,9 @@ func (w *Writer) writeIncidents(ctx context.Context, s *incidentSchedule, now, d
 			continue
 		}
 		o := involvedObject(x.object, x.apiVersion, x.uid)
-		err := renewEvent(ctx, w.incidentClient, w.incidentEvent(o, x))
+		hinted := x
+		hinted.message += s.hints[x]
+		err := renewEvent(ctx, w.incidentClient, w.incidentEvent(o, hinted))
 		if err == nil {
 			s.due[x] = now.Add(eventRenewal)
 		}

@@ -86,6 +86,34 @@ func TestIncidentGetsOneEventAfterItsDelay(t *testing.T) {
 	}
 }
 
+func TestEventNamesRoutingAfterTheLastPodHasLeft(t *testing.T) {
+	t.Parallel()
+	cluster := newObserver(t, platform...)
+	cluster.put("HTTPRoute app/r parentRefs: [{name: g, namespace: default}], rules: [{backendRefs: [{name: web, port: 80}]}]",
+		"Service app/web ports: [{port: 80}]")
+	unready := objecttest.Decode(t, "{apiVersion: discovery.k8s.io/v1, kind: EndpointSlice, addressType: IPv4, ports: [{port: 80}], "+
+		"metadata: {name: web, namespace: app, labels: {kubernetes.io/service-name: web}}, "+
+		"endpoints: [{addresses: [10.0.0.1], conditions: {ready: false}}]}")
+	o, newest := cluster.observe(), cluster.snapshot.Derive([]*snapshot.Object{unready}, nil, nil)
+	o.Newest = func() *snapshot.Snapshot { return newest }
+	w, client := newDeriver().refreshed(o), fake.NewSimpleDynamicClient(runtime.NewScheme())
+	w.incidentClient = client
+	var schedule incidentSchedule
+	schedule.update(w.latest.Load(), time.Unix(0, 0))
+	newest = cluster.snapshot
+	now := time.Unix(30, 0) // The time with the unready pod counts toward the delay.
+	schedule.update(w.latest.Load(), now)
+	w.writeIncidents(t.Context(), &schedule, now, time.Now().Add(time.Hour))
+	const want = "whether its pods are ready); if the Service's cluster IP works without local endpoints, set backend.routing: Service"
+	actions := client.Actions()
+	if len(actions) != 1 {
+		t.Fatalf("the requests are %v", actions)
+	}
+	if got := fmt.Sprint(actions[0].(clienttesting.CreateAction).GetObject()); !strings.Contains(got, want) {
+		t.Errorf("the Event is %s", got)
+	}
+}
+
 func TestLostHostHasAnEventWhileItIsReported(t *testing.T) {
 	t.Parallel()
 	cluster := newObserver(t, platform...)
