@@ -24,7 +24,7 @@ spec:
 ---
 apiVersion: gateway.networking.k8s.io/v1
 kind: HTTPRoute
-metadata: {name: mail, namespace: shop, annotations: {chancery.dev/route-policies: office}}
+metadata: {name: mail, namespace: shop}
 spec:
   parentRefs: [{name: edge, namespace: default}]
   hostnames: [shop.test]
@@ -35,4 +35,5 @@ apiVersion: chancery.dev/v1alpha1
 kind: RoutePolicy
 metadata: {name: office, namespace: shop}
 spec:
+  targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: mail}]
   ipAllow: [192.0.2.0/24]

@@ -91,6 +91,8 @@ func indirectCause(change plan.Change, added snapshot.Ref) string {
 		return "the policy opens a closed stream route"
 	case is("RoutePolicy", "reservedHeaders", "RoutePolicy"), is("RoutePolicy", "requestHeaders.remove", "RoutePolicy"):
 		return "the route removes a header of the inherited policy"
+	case is("RoutePolicy", "matches.queryParams", "HTTPRoute"):
+		return "the guard keeps the named rule from taking the encoded form of its value"
 	case is("RoutePolicy", "timeouts.request", "HTTPRoute"):
 		return "the policy replaces a lower ceiling"
 	case is("Gateway", "ipAllow", "RoutePolicy"):
