@@ -37,6 +37,11 @@ var (
 	ItemsOutsideList = snapshot.Unreadable.Code("CH-FILE-012", "Items in an object that is not a List",
 		"kubectl, Helm and Argo CD treat every document with the top-level field items as a list. They apply the items instead of the object.",
 		"Remove the field, or move the items to documents of their own.")
+	NotApplied = snapshot.Notice.Code("CH-FILE-013", "kubectl does not apply an object of the file",
+		`kubectl, Helm, Argo CD and Flux split a file only at a line "---", and drop the text after the first value of each document. `+
+			"Several JSON values are valid only in a file that has nothing else. chancery check and review report an error, because the cluster "+
+			"would lack the object, which can be a guard. chancery serve reads the object, with a warning.",
+		`Put a line with only "---" before each object.`)
 
 	codeMergeOrder = snapshot.Notice.Code("CH-FILE-011", "A merge key overrides an earlier key",
 		"kubectl lets a merge key (<<) override the keys before it, although the YAML specification does not.",

@@ -48,7 +48,7 @@ type Document struct {
 	IsStandalone bool
 	// Err is set if the document could not be read. It is an error diagnostic with a code and a position.
 	Err *snapshot.Diagnostic
-	// Warnings report values that were overridden by a merge key or a duplicate key.
+	// Warnings report values that were overridden by a merge key or a duplicate key, and an object that kubectl does not apply.
 	Warnings []snapshot.Diagnostic
 }
 
@@ -62,7 +62,8 @@ func Documents(file string, data []byte) []Document { return documents(file, dat
 // and has neither JSON nor Warnings.
 func Batches(file string, data []byte, isKnown func(text []byte) bool, each func([]Document)) {
 	each(scan(file, data, manifestDialect, func(s *stream, line int, text []byte) {
-		if s.failures <= maxFailures && isKnown(text) {
+		if s.failures <= maxFailures && s.kubectl.obstacle == "" && isKnown(text) {
+			s.kubectl.value()
 			s.addStandalone(line, text, nil)
 		} else {
 			s.document(line, text)
@@ -85,19 +86,25 @@ func scan(file string, data []byte, d dialect, read func(s *stream, line int, te
 			message: fmt.Sprintf("the file has %d bytes; the limit is %d", len(data), MaxFile), help: "split the file"})}
 	}
 	data, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), data) // never fails: it replaces invalid UTF-16
-	s := stream{file: file, dialect: d, isUTF8: utf8.Valid(data), size: len(data)}
-	split(data, func(line int, text []byte) { read(&s, line, text) })
+	s := stream{file: file, dialect: d, isUTF8: utf8.Valid(data), size: len(data), kubectl: newKubectlReader(data)}
+	splitAtMarkers(data, s.kubectl.marker, func(line int, text []byte) { read(&s, line, text) })
 	return s.docs
 }
 
 // split calls each for every document of a YAML stream, with the number of its first content line and its text from there.
 // Splitting needs no parser: a "---" or "..." line ends a document even inside a scalar (YAML 1.2, section 9.1.2).
 func split(data []byte, each func(line int, text []byte)) {
+	splitAtMarkers(data, func([]byte) {}, each)
+}
+
+// splitAtMarkers is like split, and also calls marker for each line that separates documents.
+func splitAtMarkers(data []byte, marker func(line []byte), each func(line int, text []byte)) {
 	line, start, startLine := 1, 0, 1
 	for at := 0; at < len(data); {
 		next := lineEnd(data, at)
 		if isMarker(data[at:next]) {
 			trim(data[start:at:at], startLine, each)
+			marker(data[at:next])
 			start, startLine = next, line+1
 			// A document may start on the line of its marker.
 			if rest := bytes.TrimLeft(data[at+3:next], " \t"); !isBlank(rest) && len(bytes.TrimSpace(rest)) > 0 {
@@ -176,6 +183,7 @@ type stream struct {
 	dialect dialect
 	isUTF8  bool // the whole file is valid, so its documents need no check
 	docs    []Document
+	kubectl kubectlReader
 
 	failures int
 	// size is the file's size, and consumed is the size of the text of docs.
@@ -266,6 +274,7 @@ type topLevelFields struct {
 
 // object adds one object, or the items of a List or an Emissary snapshot.
 func (s *stream) object(line int, text, out []byte, head topLevelFields) {
+	before := len(s.docs)
 	switch {
 	case out[0] != '{':
 		s.fail(line, text, problem{code: NotObject, message: "the document is " + describe(out) + ", not an object",
@@ -278,6 +287,10 @@ func (s *stream) object(line int, text, out []byte, head topLevelFields) {
 		s.fail(line, text, strayItems)
 	default:
 		s.addStandalone(line, text, out)
+	}
+	// kubectl does not read the text of an annotation.
+	if obstacle := s.kubectl.value(); obstacle != "" && s.dialect == manifestDialect {
+		reportUnapplied(s.docs[before:], obstacle)
 	}
 }
 

@@ -214,14 +214,14 @@ func (c *checker) topLevelFields() (head topLevelFields) {
 
 // field records a top-level field if it determines the document's type.
 func (c *checker) field(key []byte, value span) {
-	switch string(key) {
-	case `"kind"`:
+	switch unescape(key) {
+	case "kind":
 		c.kind = value
-	case `"items"`:
+	case "items":
 		if first := c.data[value.start]; first == '[' || first == 'n' { // a list or null
 			c.items = value
 		}
-	case `"Kubernetes"`:
+	case "Kubernetes":
 		c.emissary = c.data[value.start] == '{'
 	}
 }

@@ -148,3 +148,58 @@ func FuzzKubectl(f *testing.F) {
 		}
 	})
 }
+
+// The expected names are those that kubectl 1.34 does not list for "kubectl label --local".
+func TestObjectsThatKubectlDropsGetAWarning(t *testing.T) {
+	t.Parallel()
+	const a, b, c = `{"apiVersion":"v1","kind":"K","metadata":{"name":"a"}}` + "\n", `{"apiVersion":"v1","kind":"K","metadata":{"name":"b"}}` + "\n",
+		`{"apiVersion":"v1","\u006bind":"K","metadata":{"name":"c"}}` + "\n"
+	const block = "apiVersion: v1\nkind: K\nmetadata: {name: block}\n"
+	for name, x := range map[string]struct{ text, dropped string }{
+		"end marker":                    {block + "...\n" + a + "---\n" + b, "a"},
+		"end marker before a separator": {block + "...\n---\n" + a + "...\n", ""},
+		"JSON lines":                    {"\n " + a + b + c, ""},
+		"JSON lines after a comment":    {"# generated\n" + a + b + c, "bc"},
+		"JSON lines after a separator":  {a + "---\n" + b + c, "c"},
+		"separator after JSON lines":    {a + b + "---\n" + c, "c"},
+		"object on the separator":       {block + "--- " + a, "a"},
+		"comment on the separator":      {block + "--- # next\n" + a, ""},
+		"another program's file":        {"a: 1\n...\nb: 2\n", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var streamed, cached []Document
+			if err := Stream("f", strings.NewReader(x.text), func(docs []Document) { streamed = append(streamed, docs...) }); err != nil {
+				t.Fatal(err)
+			}
+			isKnown := func(text []byte) bool { return bytes.Count(text, []byte("apiVersion")) == 1 }
+			Batches("f", []byte(x.text), isKnown, func(docs []Document) { cached = append(cached, docs...) })
+			for reader, docs := range map[string][]Document{"Documents": Documents("f", []byte(x.text)), "Stream": streamed, "Batches": cached} {
+				dropped := ""
+				for _, d := range docs {
+					if len(d.Warnings) == 1 && d.Warnings[0].Code == NotApplied {
+						dropped += stringAt(member(d.JSON, "metadata"), "name")
+					}
+				}
+				if dropped != x.dropped {
+					t.Errorf("%s reports %q, want %q", reader, dropped, x.dropped)
+				}
+			}
+		})
+	}
+}
+
+func TestEscapedKeysAreReadAsInKubectl(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		`{"apiVersion":"v1","kind":"K","\u0069tems":[{"a":1}]}`:                    `1 !CH-FILE-012@1`,
+		`{"\u0061piVersion":"v1","\u006bind":"K","items":[{"a":1}]}`:               `1 !CH-FILE-012@1`,
+		`{"kind":"List","items":[{"apiVersion":"v1","kind":"K","\u0069tems":[]}]}`: `1 !CH-FILE-012@1`,
+		`{"\u006bind":"L\u0069st","\u0069tems":[{"a":1}]}`:                         `1 {"a":1}`,
+		`{"apiVersion":"v1","kind":"K","Items":[]}`:                                `1 {"apiVersion":"v1","kind":"K","Items":[]}`,
+	} {
+		if got := strings.TrimSpace(show(Documents("f", []byte(text)))); got != want {
+			t.Errorf("%s: got %s, want %s", text, got, want)
+		}
+	}
+}

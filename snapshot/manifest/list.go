@@ -3,6 +3,7 @@ package manifest
 import (
 	"bytes"
 	"fmt"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 )
@@ -18,12 +19,13 @@ var listSuffix = []byte(`List"`)
 
 // isList reports whether the document is a List or a typed list such as MappingList.
 func (h topLevelFields) isList(out []byte) bool {
-	return h.items != nil && bytes.HasSuffix(out[h.kind.start:h.kind.end], listSuffix)
+	kind := out[h.kind.start:h.kind.end]
+	return h.items != nil && bytes.HasPrefix(kind, []byte(`"`)) && strings.HasSuffix(unescape(kind), "List")
 }
 
 // hasStrayItems reports whether Kubernetes would read an object of another kind as a list, even if items is empty or null.
 func (h topLevelFields) hasStrayItems(out []byte) bool {
-	isForKubernetes := h.kind != span{} && bytes.Contains(out, []byte(`"apiVersion"`))
+	isForKubernetes := h.kind != span{} && mayHaveKey(out, `"apiVersion"`)
 	return h.items != nil && !h.isList(out) && isForKubernetes
 }
 
@@ -77,7 +79,7 @@ func (s *stream) item(index, line int, text, out []byte) {
 			help: "each item of a List must be a complete object"})
 		return
 	}
-	if bytes.Contains(out, []byte(`"items"`)) { // spares most items a second scan
+	if mayHaveKey(out, `"items"`) { // spares most items a second scan
 		if c := (checker{data: out}); c.check() == nil {
 			switch head := c.topLevelFields(); {
 			case head.isList(out):

@@ -25,6 +25,7 @@ const batchSize = 1 << 20
 func Stream(file string, r io.Reader, each func([]Document)) error {
 	in := bufio.NewReaderSize(transform.NewReader(r, unicode.BOMOverride(transform.Nop)), 64<<10)
 	s := &splitter{stream: stream{file: file}, in: in, each: each, line: 1}
+	s.kubectl = newKubectlReader(s.peek(sniffSize))
 	for s.more() {
 		if s.atJSONObject() {
 			s.jsonValue()
@@ -362,7 +363,7 @@ func (s *splitter) finish(line int, text []byte, list *openList) {
 			return
 		}
 	}
-	split(text, func(offset int, doc []byte) { s.document(line+offset-1, doc) })
+	splitAtMarkers(text, s.kubectl.marker, func(offset int, doc []byte) { s.document(line+offset-1, doc) })
 }
 
 func hasKind(object []byte) bool {

@@ -137,6 +137,15 @@ func (r *Result) reportMisspelledFields() {
 	}
 }
 
+// reportUnappliedObjects turns the warning for an object that kubectl drops into an error. All other results assume that it is applied.
+func (r *Result) reportUnappliedObjects() {
+	for i, d := range r.Diagnostics {
+		if d.Code == manifest.NotApplied {
+			r.Diagnostics[i].Severity = snapshot.Error
+		}
+	}
+}
+
 // RequireEffect adds the gaps of check: the other unknown fields and missed targets, and the protections that a route loses when
 // it moves to Chancery. A class that only --discover has adopted does not move.
 func (r *Result) RequireEffect(byUser Adoption) {

@@ -104,6 +104,7 @@ func Evaluate(in *input.Revision, o Options) (*Result, error) {
 	r.Program = r.withNamedPorts(r.Program)
 	r.findGaps()
 	r.reportMisspelledFields()
+	r.reportUnappliedObjects()
 	r.reportMissedRoutes()
 	for _, d := range problem.NotIn(r.Diagnostics, aboutMissing) {
 		if variable := in.VariableIn(d.Message); variable != "" { // the name of a Secret, which may well exist

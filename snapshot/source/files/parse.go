@@ -59,7 +59,7 @@ func documentSum(d *manifest.Document) uint64 {
 	if d.IsStandalone {
 		return sum(d.Text)
 	}
-	return sum(d.Text) + 3*sum(d.JSON)
+	return sum(d.Text) + 3*sum(d.JSON) + uint64(len(d.Warnings)) // A warning can be about the text before the document.
 }
 
 // documentsByText indexes the documents of a file by the checksum of their text. It returns nil for a nil receiver.

@@ -108,7 +108,12 @@ func (s *step) addGenerated(docs []manifest.Document) []*object {
 
 // placed returns a document whose position, and that of its diagnostics, is not in its own text.
 func placed(doc manifest.Document, at snapshot.Position) manifest.Document {
-	doc.Position, doc.Text, doc.Warnings = at, nil, nil
+	doc.Position, doc.Text = at, nil
+	// The cluster would lack such an object of a chart's output too.
+	doc.Warnings = slices.DeleteFunc(slices.Clone(doc.Warnings), func(d snapshot.Diagnostic) bool { return d.Code != manifest.NotApplied })
+	for i := range doc.Warnings {
+		doc.Warnings[i].Position = at
+	}
 	if doc.Err != nil {
 		doc.Err.Position = at
 	}
