@@ -38,3 +38,21 @@ func TestIgnoredGuardClosesNothingWithoutEmissarysCRDs(t *testing.T) {
 	expectRoutes(t, r, "a.test/ => web.app:80")
 	expectDiagnostics(t, r, "error CH-TENANT-004 ambassador ", "warning CH-TENANT-017 m ")
 }
+
+func TestAnnotationDefinesRoutesOnlyForThePlatformWithoutEmissarysCRDs(t *testing.T) {
+	t.Parallel()
+	mapping := func(id, host string) string {
+		return manifestOf("Mapping", id, "hostname: "+host+", prefix: /, service: web.app")
+	}
+	s := load(t, "in.yaml", clearListener+serviceWithAnnotation("sandbox/tool", mapping("sandbox/m", "a.test"))+
+		serviceWithAnnotation("default/edge", mapping("default/own", "b.test")))
+	c := newCompiler()
+	expectRoutes(t, c.Compile(s), "a.test/ => web.app:80", "b.test/ => web.app:80")
+
+	r := c.Compile(s.Derive(nil, nil, []snapshot.Diagnostic{{Severity: snapshot.Info, Code: tenancy.CodeNoEmissaryCRDs}}))
+	expectRoutes(t, r, "a.test/ => 404", "b.test/ => web.app:80")
+	expectDiagnostics(t, r, "error CH-TENANT-019 m ")
+
+	// The CRDs are installed, and no object changes.
+	expectRoutes(t, c.Compile(s.Derive(nil, nil, nil)), "a.test/ => web.app:80")
+}

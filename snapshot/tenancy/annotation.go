@@ -7,7 +7,7 @@ import (
 // CodeNoEmissaryCRDs marks the snapshot of a cluster that has getambassador.io/config annotations, but no CRDs of Emissary.
 var CodeNoEmissaryCRDs = snapshot.Notice.Code("CH-TENANT-018", "Annotations in a cluster without Emissary's CRDs",
 	"A Service or Ingress has the annotation getambassador.io/config, and the cluster has none of Emissary's CRDs. Chancery reads the "+
-		"annotation. If it ignores a guard there, that closes no routes of other teams.",
+		"annotation, but ignores its routes outside the platform namespaces (CH-TENANT-019). If it ignores a guard there, that closes no routes of other teams.",
 	"No action is needed.")
 
 // NeedsPlatform reports whether an annotation in the namespace author may define the object only if that is a platform namespace.

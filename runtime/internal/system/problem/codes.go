@@ -182,4 +182,6 @@ func IsMissingOrRejected(c *snapshot.Code) bool {
 }
 
 // IsBeyondAuthor reports whether the code is for an object whose author may not define its kind, or not in its namespace.
-func IsBeyondAuthor(c *snapshot.Code) bool { return c.ID == "CH-TENANT-004" || c.ID == "CH-TENANT-005" }
+func IsBeyondAuthor(c *snapshot.Code) bool {
+	return slices.Contains([]string{"CH-TENANT-004", "CH-TENANT-005", "CH-TENANT-019"}, c.ID)
+}

@@ -32,8 +32,6 @@ func (a *Annotations) Guards(grants *tenancy.Grants, p *ir.Program) (*ir.Program
 	if a.closer == nil {
 		a.closer = &ir.Rewriter[struct{}]{Reason: ir.ReasonFailClosed}
 	}
-	// Such a cluster has never run Emissary, so the annotation is no reason to stop its routes.
-	lacksCRDs := slices.ContainsFunc(a.in.Findings(), func(d snapshot.Diagnostic) bool { return d.Code == tenancy.CodeNoEmissaryCRDs })
 	guards := slices.Sorted(maps.Keys(lost))
 	found := map[snapshot.Diagnostic]bool{}
 	mustClose := func(_ *ir.RouteConfig, _ *ir.VirtualHost, r *ir.Route) bool {
@@ -41,7 +39,8 @@ func (a *Annotations) Guards(grants *tenancy.Grants, p *ir.Program) (*ir.Program
 		if i < 0 {
 			return false
 		}
-		staysOpen := lacksCRDs || slices.ContainsFunc(r.Origins, ofTenant)
+		// A cluster without the CRDs has never run Emissary, so the annotation is no reason to stop its routes.
+		staysOpen := a.lacksCRDs || slices.ContainsFunc(r.Origins, ofTenant)
 		effect := "responds with 503"
 		if staysOpen {
 			effect = "is served without it"

@@ -21,6 +21,8 @@ type Annotations struct {
 	in, out *snapshot.Snapshot
 	ignored map[snapshot.Ref]*snapshot.Object
 	closer  routeCloser
+	// lacksCRDs is set if in is a snapshot of a cluster without Emissary's CRDs.
+	lacksCRDs bool
 }
 
 // NewAnnotations returns the stage for an installation.
@@ -31,7 +33,24 @@ func NewAnnotations(isPlatform func(string) bool, serves func(*snapshot.Snapshot
 
 // Forbids reports whether an annotation in the namespace author may not define the object.
 func (a *Annotations) Forbids(author string, ref snapshot.Ref) bool {
-	return author != "" && tenancy.NeedsPlatform(author, ref) && !a.isPlatform(author)
+	needsPlatform := tenancy.NeedsPlatform(author, ref) || a.forbidsRoute(ref)
+	return author != "" && needsPlatform && !a.isPlatform(author)
+}
+
+// forbidsRoute reports whether the object is a route in a cluster that has never run Emissary. Its administrators do not expect that
+// the right to edit a Service publishes any address.
+func (a *Annotations) forbidsRoute(ref snapshot.Ref) bool { return a.lacksCRDs && ref.IsRoute() }
+
+// ignores reports whether the object comes from an annotation that may not define it.
+func (a *Annotations) ignores(given *snapshot.Snapshot, o *snapshot.Object) bool {
+	if o.Parent == nil || !a.Forbids(o.Root().Namespace, o.Ref) {
+		return false
+	}
+	if get(given, o.Ref) != nil {
+		return embeds(o.Parent)
+	}
+	// A Wasm module has generated the object. Its source can be in an annotation.
+	return a.forbidsRoute(o.Ref) && embeds(o.Parent.Parent)
 }
 
 // Objects returns s without the forbidden objects, and an error for each. given is s without the output of Wasm modules, whose
@@ -50,13 +69,20 @@ func (a *Annotations) Objects(given, s *snapshot.Snapshot) (*snapshot.Snapshot, 
 func (a *Annotations) update(given, s *snapshot.Snapshot) {
 	var put []*snapshot.Object
 	var remove []snapshot.Ref
-	for _, c := range s.Changes(a.in) {
+	changes := s.Changes(a.in)
+	lackedCRDs := a.lacksCRDs
+	a.lacksCRDs = slices.ContainsFunc(s.Findings(), func(d snapshot.Diagnostic) bool { return d.Code == tenancy.CodeNoEmissaryCRDs })
+	if a.lacksCRDs != lackedCRDs { // That affects the unchanged objects too.
+		remaining := func(c snapshot.Change) bool { return c.New != nil }
+		changes = append(slices.DeleteFunc(slices.Clone(changes), remaining), s.Changes(snapshot.Empty())...)
+	}
+	for _, c := range changes {
 		ref := c.Ref()
 		delete(a.ignored, ref)
 		switch o := c.New; {
 		case o == nil:
 			remove = append(remove, ref)
-		case embeds(o.Parent) && a.Forbids(o.Root().Namespace, ref) && get(given, ref) != nil:
+		case a.ignores(given, o):
 			a.ignored[ref] = o
 			remove = append(remove, ref)
 		default:
@@ -94,7 +120,10 @@ func ignoredError(o *snapshot.Object) snapshot.Diagnostic {
 	root := o.Root()
 	v := violation{code: codeGatewayWide, help: "move it to a platform namespace; if " + root.Namespace + " is the platform's, add it to --platform-namespaces"}
 	what := "this kind"
-	if o.Namespace != root.Namespace {
+	if !tenancy.NeedsPlatform(root.Namespace, o.Ref) {
+		v = violation{code: codeEmbeddedRoute, help: codeEmbeddedRoute.Cure}
+		what = "a route in a cluster without Emissary's CRDs"
+	} else if o.Namespace != root.Namespace {
 		v = violation{code: codeIdentity, path: "metadata.namespace", help: "remove the namespace, or create it as an object of its own"}
 		what = "an object in another namespace"
 	}

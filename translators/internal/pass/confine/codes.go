@@ -59,6 +59,10 @@ var (
 			"An AuthService or FilterPolicy does not affect a route that has another AuthService, externalAuth or bypass_auth. ip_allow does "+
 			"not affect a route that has another allowlist, and ip_deny one that has any address list. cert_required affects every route.",
 		"Create the guard as an object in a platform namespace, and remove it from the annotation.")
+	codeEmbeddedRoute = snapshot.Forbidden.Code("CH-TENANT-019", "Route in an annotation, without Emissary's CRDs",
+		"The cluster has none of Emissary's CRDs, so the annotation getambassador.io/config defines routes only in the platform namespaces. "+
+			"Otherwise, the right to edit a Service would be enough to publish any address. The route is not served.",
+		"Replace the route with an HTTPRoute or an Ingress, or install Emissary's CRDs.")
 	codeEndpoint = snapshot.Notice.Code("CH-TENANT-010", "Endpoint outside the grant",
 		"A tenant's Service or ConsulResolver lists an address that is neither a Pod of the tenant nor granted. The address receives no traffic.",
 		"Remove the endpoint, or add a CIDR range or the Pod's namespace to spec.backends of the Tenant.")
