@@ -169,7 +169,7 @@ func TestBackendTLSPolicyCoversEveryAPI(t *testing.T) {
 	}{
 		{byDNS, "", true, ""},
 		{byDNS, ", sectionName: admin", false, ""},
-		{byDNS, ", sectionName: '80'", false, "Mapping/r"},
+		{byDNS, ", sectionName: absent", false, "Mapping/r"},
 		{byDNS + policyManifest("p", "Mapping/r", "backend: {tls: {insecureSkipVerify: true}}"), "", true, ""},
 		{routesToWeb["Mapping"], ", sectionName: web", true, ""},
 		{routesToWeb["Mapping"], ", sectionName: admin", false, ""},
@@ -189,7 +189,7 @@ func TestBackendTLSPolicyCoversEveryAPI(t *testing.T) {
 			t.Errorf("%s%s: got %v, want a warning for %q", c.input, c.section, r.Diagnostics, c.warned)
 		}
 	}
-	_, r := newScenario(t, routesToWeb["HTTPRoute"]).edit(policy(", sectionName: '80'"))
+	_, r := newScenario(t, routesToWeb["HTTPRoute"]).edit(policy(", sectionName: absent"))
 	if !slices.ContainsFunc(r.Diagnostics, func(d snapshot.Diagnostic) bool { return strings.Contains(d.Message, "clear text") }) {
 		t.Errorf("a sectionName that is not a port gives %v", r.Diagnostics)
 	}

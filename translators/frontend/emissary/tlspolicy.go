@@ -11,7 +11,8 @@ import (
 
 var (
 	codeUnusableTLSPolicy = snapshot.Closed.Code("CH-GATEWAY-050", "The BackendTLSPolicy of a backend cannot be used",
-		"An Ingress, a Mapping or a guard connects to a Service whose BackendTLSPolicy is invalid, or lacks its CA. Its requests get 503.",
+		"An Ingress, a Mapping or a guard connects to a Service whose BackendTLSPolicy is invalid, lacks its CA, or has the port's number as its sectionName. "+
+			"Its requests get 503.",
 		"Correct the BackendTLSPolicy, or create the object with its CA certificates.")
 	codeUnknownTLSPort = snapshot.Notice.Code("CH-CLUSTER-701", "A BackendTLSPolicy names an unknown port",
 		"An Ingress, a Mapping or a guard connects to a Service in clear text, and the sectionName of that Service's BackendTLSPolicy is not the name of a port. "+

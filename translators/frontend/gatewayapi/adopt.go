@@ -76,6 +76,11 @@ func (f *FrontEnd) adopts(class gw.ObjectName, v *snapshot.View) bool {
 	return len(f.options.AdoptGatewayClasses) > 0 && ClassOwnership(string(class), &f.options, v) == Adopted
 }
 
+func (t *translation) isAdopted(gateway *snapshot.Object) bool {
+	spec, isGateway := gateway.Spec.(*gw.GatewaySpec)
+	return isGateway && t.frontEnd.adopts(spec.GatewayClassName, t.view)
+}
+
 // adoptedPlan plans a Gateway without the fields that configure the other controller's proxies and load balancer. Applying them
 // could take over that load balancer's address or DNS record.
 func (f *FrontEnd) adoptedPlan(o *snapshot.Object, spec gw.GatewaySpec, v *snapshot.View) *gatewayPlan {

@@ -82,14 +82,20 @@ func (t *translation) connection(gateway *snapshot.Object, path string, to snaps
 			t.rejectBackend(path, gw.RouteReasonUnsupportedProtocol, message, help)
 			return nil
 		}
-		t.warn(codeBackend, path, message+"; requests are sent in clear text", help)
+		if t.isAdopted(gateway) { // The other controller may send clear text, and a mesh may add TLS.
+			t.warn(codeBackend, path, message+"; requests are sent in clear text", help)
+		} else {
+			b.TLS = &ir.UpstreamTLS{SNI: serviceport.ExternalServerName(service)}
+			b.Sources = b.Sources.With(ir.Source{Field: "backend.tls", Object: service.Ref, At: serviceport.Field})
+			t.warn(codeUnverifiedBackend, path, message+"; requests use TLS, but nothing verifies the certificate unless a RoutePolicy sets backend.tls", help)
+		}
 	}
 	if message, help := serviceport.IgnoredEndpoints(t.view, service); message != "" && !isExternalName(service) {
 		t.warn(codeBackend, path, message, help)
 	}
 	if proto == protocolHTTP && serviceport.HTTP2(port) {
 		b.HTTP2 = true
-		b.Sources = b.Sources.With(ir.Source{Field: "backend.httpVersion", Object: service.Ref, At: "spec.ports"})
+		b.Sources = b.Sources.With(ir.Source{Field: "backend.httpVersion", Object: service.Ref, At: serviceport.Field})
 	}
 	return b
 }

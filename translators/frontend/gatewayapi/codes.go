@@ -52,8 +52,13 @@ var (
 		"See docs/reference/gateway-api.md for the supported features.")
 	codePolicy = snapshot.Unresolved.Code("CH-GATEWAY-011", "Invalid BackendTLSPolicy",
 		"The policy's CA certificates are invalid, or another policy has the same target. With invalid certificates, its backends receive no requests. "+
-			"If sectionName is not the name of a port, the policy does not apply, and requests travel in clear text.",
+			"If sectionName is not the name of a port, the policy does not apply. If it is the number of a port, that port receives no requests "+
+			"unless another policy covers it.",
 		"Correct the reported field.")
+	codeUnverifiedBackend = snapshot.Notice.Code("CH-GATEWAY-052", "A backend's certificate is not verified",
+		"The Service's port has appProtocol https and no BackendTLSPolicy. Envoy connects with TLS, and accepts any certificate unless a "+
+			"RoutePolicy sets backend.tls.",
+		"Create a BackendTLSPolicy for the Service. If the port serves clear text, correct its appProtocol.")
 	codeListenerSet = snapshot.Unresolved.Code("CH-GATEWAY-012", "ListenerSet is not attached",
 		"The parent Gateway does not exist or does not allow the ListenerSet.",
 		"Correct parentRef, or allow the namespace in the Gateway's allowedListeners.")

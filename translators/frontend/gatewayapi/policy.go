@@ -6,6 +6,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
 	jsonv2 "github.com/go-json-experiment/json"
@@ -38,6 +39,20 @@ func policyFor(v *snapshot.View, service snapshot.Ref, port string) *snapshot.Ob
 		}
 	}
 	return cmp.Or(forPort, forService)
+}
+
+// misnumberedPolicy returns a policy whose sectionName is the number of a port instead of its name, and describes that error. Call it
+// only for a port without a policy. to is the Service or its source object, and service is nil if it is missing.
+func misnumberedPolicy(v *snapshot.View, to snapshot.Ref, service *snapshot.Object, number int32) (policy *snapshot.Object, problem string) {
+	section := strconv.Itoa(int(number))
+	policy = policyFor(v, to, section)
+	if policy == nil {
+		return nil, ""
+	}
+	if service != nil && serviceport.Has(service, section) { // Another port has these digits as its name.
+		return nil, ""
+	}
+	return policy, fmt.Sprintf("its sectionName %q is the number of a port, and must be its name", section)
 }
 
 // SameBackendTLS reports whether BackendTLSPolicies give two named Service ports equal settings, or apply to neither.
@@ -95,6 +110,9 @@ func (t *translation) backendTLS(gateway *snapshot.Object, path string, to snaps
 		owner, settings.BackendTLSPolicyValidation = policy, policy.Spec.(*gw.BackendTLSPolicySpec).Validation
 	}
 	if owner == nil {
+		if meant, problem := misnumberedPolicy(t.view, to, service, port.Port); meant != nil {
+			return reject(meant, problem)
+		}
 		return false
 	}
 	record := ir.Source{Field: "backend.tls", Object: owner.Ref}
@@ -265,7 +283,10 @@ func (t *translation) checkTarget(path string, service snapshot.Ref, section str
 		t.warn(codePolicy, path, message, "")
 	} else if section != "" && !slices.ContainsFunc(services, hasSection) {
 		state.fail(string(gw.PolicyReasonTargetNotFound), fmt.Sprintf("no port of %s %s/%s is named %q", service.Kind, service.Namespace, service.Name, section))
-		const effect = ", so the policy does not apply, and requests travel in clear text unless another policy covers their port"
+		effect := ", so the policy does not apply, and requests travel in clear text unless another policy covers their port"
+		if _, err := strconv.Atoi(section); err == nil {
+			effect = ", so the policy does not apply, and a port with that number receives no requests unless another policy covers it"
+		}
 		t.warn(codePolicy, path+".sectionName", state.message+effect, "use the name of a port, not its number, or remove sectionName")
 	}
 	if winner := t.conflictingPolicy(service, section); winner != nil {

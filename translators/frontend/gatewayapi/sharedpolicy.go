@@ -17,8 +17,9 @@ type sharedPolicies struct{ frontEnd *FrontEnd }
 func (s sharedPolicies) TLSPolicyFor(v *snapshot.View, service snapshot.Ref, number uint32) (found emissary.TLSPolicy) {
 	// The Service is read only if it has a policy, so that its edits do not translate other objects again.
 	var portName string
+	var backend *snapshot.Object
 	for o := range v.Lookup(policiesByService, backendKey(service)) {
-		backend := v.Service(service.Namespace, service.Name)
+		backend = v.Service(service.Namespace, service.Name)
 		if port := serviceport.Find(backend, int32(number), serviceport.TCP); port != nil {
 			portName = port.Name
 		}
@@ -28,6 +29,9 @@ func (s sharedPolicies) TLSPolicyFor(v *snapshot.View, service snapshot.Ref, num
 	}
 	policy := policyFor(v, service, portName)
 	if policy == nil {
+		if meant, problem := misnumberedPolicy(v, service, backend, int32(number)); meant != nil {
+			return emissary.TLSPolicy{Policy: meant, Problem: problem}
+		}
 		return found
 	}
 	dryRun := s.frontEnd.newTranslation(policy, v)

@@ -17,6 +17,9 @@ const (
 	UDP = "UDP"
 )
 
+// Field is the path in the source of a setting that follows from a port's appProtocol.
+const Field = "spec.ports"
+
 // Find returns the port with the number and protocol, or nil. service may be nil.
 func Find(service *snapshot.Object, number int32, protocol string) *snapshot.ServicePort {
 	if service == nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/feature"
 	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
+	"github.com/chancery-gateway/chancery/translators/internal/serviceport"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -158,11 +159,14 @@ func upstreamTLS(t policyfield.Checker, path string, c *v1alpha1.BackendTLS) *ir
 // verification of a BackendTLSPolicy.
 func setTLS(r *Route, c *ir.Cluster, tls *ir.UpstreamTLS) {
 	own, service := c.TLS, cmp.Or(c.Host, c.Service+"."+c.Namespace)
-	// Only a BackendTLSPolicy and a custom backend, which can skip verification on purpose, have a source.
-	_, isExplicit := c.Sources.Of("backend.tls")
+	// Apart from an appProtocol, only a BackendTLSPolicy and a custom backend, which can skip verification on purpose, have a source.
+	source, isExplicit := c.Sources.Of("backend.tls")
 	switch verifies := tls.Validation != ""; {
 	case own == nil:
 		c.TLS = TLSFor(tls, cmp.Or(tls.SNI, service))
+	case source.At == serviceport.Field:
+		c.TLS = TLSFor(tls, cmp.Or(tls.SNI, service))
+		c.Sources = c.Sources.With(ir.Source{Field: "backend.tls"}) // The Service is no longer the source.
 	case verifies == (own.Validation != ""):
 	case verifies && !isExplicit:
 		c.TLS = TLSFor(tls, cmp.Or(tls.SNI, own.SNI, service))
