@@ -148,6 +148,10 @@ func (i *inspector) object(v jsontext.Value, t reflect.Type, path string) jsonte
 			i.keepUndecoded(at, m.Value)
 			kept = append(kept, m)
 			i.warn(codeUnknownField, at, fmt.Sprintf("unknown field %q", m.Name), fieldHelp(m.Name, fields))
+		case hidesGuardFilter(m, fields):
+			i.keepUndecoded(fieldpath.Member(path, "filters"), jsonobject.Quote(m.Name))
+			kept = append(kept, m)
+			i.warn(codeUnknownField, at, fmt.Sprintf("unknown field %q", m.Name), fieldHelp(m.Name, fields))
 		default:
 			i.unknownField(at, m.Name, fields)
 		}

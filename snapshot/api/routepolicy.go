@@ -11,9 +11,11 @@ import (
 
 	"github.com/agnivade/levenshtein"
 
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/internal/fieldpath"
 	"github.com/chancery-gateway/chancery/snapshot/api/internal/jsonobject"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 )
 
 // decodeRoutePolicy also rejects a null field, which is how YAML reads a guard whose content is missing.
@@ -92,25 +94,50 @@ func splitOwnKey(key string) (domain, name string, isOwn bool) {
 
 var policyNamesMember = regexp.MustCompile(`"((?:getambassador.io/|chancery.dev/)?route-policies)"\s*:\s*"([^"\\]*)"`)
 
-// recoverPolicyNames warns about v1alpha1.AnnotationRoutePolicies in a route's metadata if it has another domain or is outside the
-// annotations. In the latter case, it still takes effect.
+// IsRouteParent reports whether the routes that are attached to an object of the kind inherit its RoutePolicies.
+func IsRouteParent(kind snapshot.GroupKind) bool {
+	return HasListeners(kind) || kind == v3alpha1.KindHost
+}
+
+// recoverPolicyNames applies v1alpha1.AnnotationRoutePolicies, with a warning, if it lacks Chancery's domain or is outside the annotations.
 func (r *reader) recoverPolicyNames(text []byte, meta *metadata) {
 	const key = v1alpha1.AnnotationRoutePolicies
-	if !bytes.Contains(text, []byte(`route-policies"`)) || !r.object.IsRoute() {
+	takesPolicies := r.object.IsRoute() || IsRouteParent(r.object.GroupKind())
+	if !takesPolicies || !bytes.Contains(text, []byte(`route-policies"`)) {
 		return
+	}
+	for _, written := range []string{"route-policies", "getambassador.io/route-policies"} {
+		if names, isSet := meta.Annotations[written]; isSet {
+			r.warn(codeUnknownField, "metadata.annotations."+written, "this is read as the annotation "+key, "use that annotation")
+			meta.addPolicyNames(names)
+		}
 	}
 	m := policyNamesMember.FindSubmatch(text)
 	_, annotated := meta.Annotations[key]
 	_, labelled := meta.Labels[key]
-	switch {
-	case m == nil || annotated || labelled:
-	case string(m[1]) != key:
-		r.warn(codeUnknownField, "metadata", fmt.Sprintf("%q has no effect", m[1]), "use the annotation "+key)
-	default:
-		r.warn(codeUnknownField, "metadata", key+" is outside metadata.annotations, but is read as an annotation", "move it below metadata.annotations")
-		if meta.Annotations == nil {
-			meta.Annotations = map[string]string{}
-		}
-		meta.Annotations[key] = string(m[2])
+	if m == nil || annotated || labelled {
+		return
+	}
+	written := string(m[1])
+	// A selector can match a label such as "route-policies: strict", whose value is then not the name of a policy.
+	if _, isLabel := meta.Labels[written]; isLabel {
+		r.warn(codeUnknownField, "metadata", fmt.Sprintf("%q has no effect", written), "use the annotation "+key)
+		return
+	}
+	r.warn(codeUnknownField, "metadata", written+" is outside metadata.annotations, but is read as an annotation", "move it below metadata.annotations")
+	meta.addPolicyNames(string(m[2]))
+}
+
+// addPolicyNames adds a list to v1alpha1.AnnotationRoutePolicies, unless that has it already, as it does when Raw is decoded.
+func (m *metadata) addPolicyNames(names string) {
+	const key = v1alpha1.AnnotationRoutePolicies
+	if m.Annotations == nil {
+		m.Annotations = map[string]string{}
+	}
+	switch present, isSet := m.Annotations[key]; {
+	case !isSet:
+		m.Annotations[key] = names
+	case !strings.Contains(","+present+",", ","+names+","):
+		m.Annotations[key] = present + "," + names
 	}
 }

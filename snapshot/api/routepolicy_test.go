@@ -29,8 +29,9 @@ func TestMisplacedPolicyNames(t *testing.T) {
 		`"annotations":{"chancery.dev/route-policies":"a"}`:     {"a", 0},
 		`"annotation":{"chancery.dev/route-policies":"a"}`:      {"a", 1},
 		`"chancery.dev/route-policies": "a,b"`:                  {"a,b", 1},
-		`"annotations":{"getambassador.io/route-policies":"a"}`: {"", 1},
-		`"annotations":{"route-policies":"a"}`:                  {"", 1},
+		`"annotations":{"getambassador.io/route-policies":"a"}`: {"a", 1},
+		`"annotations":{"route-policies":"a"}`:                  {"a", 1},
+		`"labels":{"route-policies":"a"}`:                       {"", 1},
 		`"annotations":{"example.dev/route-policies":"a"}`:      {"", 0},
 		`"labels":{"app":"route-policies"}`:                     {"", 0},
 	} {

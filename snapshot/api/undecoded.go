@@ -4,6 +4,7 @@ import (
 	"maps"
 	"math"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	gateway "sigs.k8s.io/gateway-api/apis/v1"
 
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/internal/jsonobject"
 )
 
@@ -45,6 +47,23 @@ func (r *reader) mayGuardListeners(m jsonobject.Member) bool {
 	err := json.Unmarshal(m.Value, &value, lax)
 	isSet := err != nil || hasContent(value)
 	return isSet && m.Name != "description" && m.Name != "comment"
+}
+
+// guardFilter finds a filter that can reject requests, by its type or its settings, in canonical JSON.
+var guardFilter = regexp.MustCompile(`(?i)"type":"(ExternalAuth|ExtensionRef)"|"(externalAuth|extensionRef)":`)
+
+// hidesGuardFilter reports whether an unknown member is a misspelling of the known field "filters", and holds a guard.
+func hidesGuardFilter(m jsonobject.Member, known map[string]reflect.Type) bool {
+	return known["filters"] != nil && DidYouMean(m.Name, []string{"filters"}) != "" && guardFilter.Match(m.Value)
+}
+
+// MisspelledFilters returns the name under which the rule or backend at path has a guard in place of "filters", or "".
+func MisspelledFilters(route *snapshot.Object, path string) string {
+	if route.Undecoded == nil {
+		return ""
+	}
+	name, _ := jsonobject.Text(jsontext.Value(route.Undecoded[path+".filters"])) // An absent entry has no text.
+	return name
 }
 
 // hasContent is false for null, "", [] and objects of such values, for example {"requests": []}.

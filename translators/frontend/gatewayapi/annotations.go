@@ -2,6 +2,7 @@ package gatewayapi
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -55,4 +56,18 @@ func (t *translation) hasOnlyAssumedParents() bool {
 		parent := t.view.Get(to.GroupKind(), to.Namespace, to.Name)
 		return parent != nil && !parent.Assumed
 	})
+}
+
+// reportHTTPSAnnotations warns about another controller's annotation that requires HTTPS, if an HTTP listener serves the route.
+func (t *translation) reportHTTPSAnnotations(attachments []*attachment) {
+	isClearText := func(a *attachment) bool { return a.spec.Protocol == gw.HTTPProtocolType }
+	if len(t.object.Annotations) == 0 || !slices.ContainsFunc(attachments, isClearText) {
+		return
+	}
+	for _, key := range slices.Sorted(maps.Keys(t.object.Annotations)) {
+		if annotations.RequiresHTTPS(t.object, key, annotations.AnyController) {
+			t.ignored("metadata.annotations."+key, "the annotation requires HTTPS, but the route is attached to an HTTP listener",
+				"set sectionName in parentRefs to an HTTPS listener, or list the key in the annotation "+annotations.IgnoreKey)
+		}
+	}
 }

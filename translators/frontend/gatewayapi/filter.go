@@ -9,6 +9,7 @@ import (
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators/internal/cors"
 	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/internal/weights"
@@ -38,6 +39,10 @@ func (e *filterEffect) changesOnlyHeaders() bool {
 // filters translates a list of filters. The caller converts those of a GRPCRoute with httpFilters.
 func (t *translation) filters(gateway *snapshot.Object, path string, list []gw.HTTPRouteFilter, proto protocol) *filterEffect {
 	e := &filterEffect{}
+	if name := api.MisspelledFilters(t.object, path); name != "" {
+		message := fmt.Sprintf("the unknown field %q has a filter that can restrict access", name)
+		t.rejectRule(e, codeValue, gw.RouteReasonUnsupportedValue, path+"."+name, message, `rename the field to "filters"`)
+	}
 	seen := map[gw.HTTPRouteFilterType]bool{}
 	for i := range list {
 		f := &list[i]

@@ -21,6 +21,7 @@ func translateRules[Rule any](t *translation, parents *gw.CommonRouteSpec, hostn
 	if !owned {
 		return false
 	}
+	t.reportHTTPSAnnotations(attachments)
 	if len(rules) == 0 {
 		rules = make([]Rule, 1) // the default is one rule that matches every request
 	}

@@ -11,16 +11,19 @@ import (
 const allowHTTPKey = "kubernetes.io/ingress.allow-http"
 
 var codeOnlyClearText = snapshot.Notice.Code("CH-INGRESS-050", "An Ingress forbids HTTP, but has no tls",
-	"The annotation "+allowHTTPKey+` is "false". Chancery redirects a path only if it also serves that path over HTTPS, so clear text can reach the backend.`,
+	"The annotation "+allowHTTPKey+` is "false", or another controller's annotation requires HTTPS. Chancery redirects a path only if it also serves that path over HTTPS, so clear text can reach the backend.`,
 	"Add tls. If a load balancer or another object has the certificate, list the key in the annotation "+annotations.IgnoreKey+".")
 
 // clearTextOf returns the choice that one annotation makes. Controllers use the same names with their own prefixes.
-func clearTextOf(o *snapshot.Object, key string) ir.ClearText {
+func (l *translation) clearTextOf(key string) ir.ClearText {
+	o := l.o
 	value := strings.TrimSpace(o.Annotations[key])
 	_, name, _ := strings.Cut(key, "/")
 	isOn := enabled(value) // The value of AWS's ssl-redirect is a port.
 	switch {
 	case value == "", annotations.IsIgnored(o, key):
+	case annotations.RequiresHTTPS(o, key, l.adoptedFrom): // In an adopted class, only its own controller has read the annotation.
+		return ir.ClearTextForbidden
 	case key == allowHTTPKey && isOn:
 		return ir.ClearTextAllowed
 	case key == allowHTTPKey:
@@ -40,18 +43,23 @@ func (l *translation) readClearText() {
 		l.clearText = ir.ClearTextAllowed
 	}
 	for key := range l.o.Annotations {
-		choice := clearTextOf(l.o, key)
+		choice := l.clearTextOf(key)
 		if choice == ir.ClearTextForbidden && l.claims.annotation(l.o, key) {
 			continue
 		}
 		l.clearText = max(l.clearText, choice)
 	}
-	if clearTextOf(l.o, allowHTTPKey) == ir.ClearTextForbidden && len(Spec(l.o).TLS) == 0 {
-		l.warn(codeOnlyClearText, "metadata.annotations."+allowHTTPKey, "the Ingress has no tls, so hosts without a certificate are served in clear text", codeOnlyClearText.Cure)
+}
+
+// reportClearText warns if an annotation requires HTTPS, and the Ingress has no certificate for that.
+func (l *translation) reportClearText(key string) {
+	if l.clearTextOf(key) == ir.ClearTextForbidden && len(Spec(l.o).TLS) == 0 && !l.claims.annotation(l.o, key) {
+		l.warn(codeOnlyClearText, "metadata.annotations."+key, "the Ingress has no tls, so hosts without a certificate are served in clear text", codeOnlyClearText.Cure)
 	}
 }
 
 // appliesClearText reports whether an annotation has its usual effect. Without tls, no certificate may exist for a redirect.
 func (l *translation) appliesClearText(key string) bool {
-	return clearTextOf(l.o, key) != 0 && len(Spec(l.o).TLS) > 0 && !l.claims.annotation(l.o, key)
+	// A port such as [{"HTTPS": 8443}] can restrict access in addition to requiring HTTPS.
+	return l.clearTextOf(key) != 0 && !annotations.IsGuard(l.o, key) && len(Spec(l.o).TLS) > 0 && !l.claims.annotation(l.o, key)
 }

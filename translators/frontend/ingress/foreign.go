@@ -55,6 +55,7 @@ func (l *translation) checkForeignAnnotation(key string) {
 	case scope == annotations.Setting:
 		l.warn(codeAnnotation, path, fmt.Sprintf("annotation %s is not applied", key), "if the Ingress works without it, list its key in the annotation "+annotations.IgnoreKey)
 	case !annotations.IsGuard(l.o, key), l.claims.annotation(l.o, key):
+		l.reportClearText(key)
 	case l.adoptedFrom != "" && annotations.Classify(l.o, key, annotations.AnyController).Restricts():
 		// Charts often have annotations for several controllers, so this one may never have had an effect.
 		l.warn(codeAnnotation, path, fmt.Sprintf("annotation %s is for the controller of another class, so it does not restrict access to this Ingress", key), annotations.IgnoreHelp)

@@ -34,13 +34,13 @@ var (
 	codeUnavailable = snapshot.Unresolved.Code("CH-ATTACH-011", "A route waits for a RoutePolicy",
 		"The annotation chancery.dev/route-policies is empty, or names a RoutePolicy that is missing, or rejected without "+
 			"a usable previous version. The code also appears while the labels of the route's Namespace are not known yet. "+
-			"The route responds with 503, or closes its connections.",
+			"The route responds with 503, or closes its connections. On a Gateway, ListenerSet or Host, that affects its routes, except for UDP.",
 		"Create or fix the policy in the route's namespace, or correct the annotation.")
 	codeUnused = snapshot.Notice.Code("CH-ATTACH-013", "RoutePolicy applies to no route",
 		"The policy has no targetRefs, and no attached route names it or matches its selectors. Or a selector names an unknown Tenant.",
 		"If a route names the policy or matches it, fix that route's diagnostics. Otherwise add the annotation chancery.dev/route-policies to a route, or correct the selector.")
 	codeAnnotation = snapshot.Notice.Code("CH-ATTACH-014", "The route-policies annotation is misspelled or misplaced",
-		"A misspelled key, or a label in place of the annotation, still attaches the policies. On an object that is not a route, a shadow "+
-			"Mapping or a canary Ingress, the annotation has no effect.",
-		"Use the annotation chancery.dev/route-policies on the route. Use spec.targetRefs for another target, such as a Gateway.")
+		"A misspelled key, or a label in place of the annotation, still attaches the policies. On a shadow Mapping, a canary Ingress, "+
+			"or an object that is not a route, Gateway, ListenerSet or Host, the annotation has no effect.",
+		"Use the annotation chancery.dev/route-policies on the route, or on its Gateway.")
 )

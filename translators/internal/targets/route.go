@@ -9,6 +9,7 @@ import (
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators/frontend/gatewayapi"
 	"github.com/chancery-gateway/chancery/translators/frontend/ingress"
@@ -48,7 +49,9 @@ func (u *update) resolve(ref snapshot.Ref) (Result, bool) {
 	if r.takesPolicies(annotations) {
 		r.source = customSource(r.object)
 		r.attachNamed(annotations)
-		r.attachSelecting()
+		if isRoute(ref) {
+			r.attachSelecting()
+		}
 	}
 	old, tracked := u.routes[ref], annotations != nil || r.route.policies != nil
 	if old == nil && !tracked {
@@ -89,15 +92,20 @@ func (r *resolution) diagnose(related snapshot.Ref, s snapshot.Severity, code *s
 	}
 }
 
-// takesPolicies reports whether the object is a route that this installation serves. It warns about an annotation without effect.
+// takesPolicies reports whether the object is a route, or a parent of routes, that this installation serves. It warns about an
+// annotation without effect.
 func (r *resolution) takesPolicies(annotations []annotation) bool {
 	o, f := r.object, r.own
 	var reason string
 	switch {
 	case o == nil:
+	case api.HasListeners(o.GroupKind()):
+		return f != nil && f.Status != nil
+	case api.IsRouteParent(o.GroupKind()):
+		return f != nil
 	case !isRoute(o.Ref):
 		if !passesOnPolicies(o) {
-			reason = "only routes can name policies"
+			reason = "only routes and their parents can name policies"
 		}
 	case f == nil:
 	case ingress.IsCanary(o):
@@ -121,6 +129,9 @@ func (r *resolution) isStream() bool {
 
 // effect describes what a closed route does.
 func (r *resolution) effect() string {
+	if !isRoute(r.object.Ref) {
+		return "its routes respond with 503, or close their connections"
+	}
 	if r.isStream() {
 		return "the route closes its connections"
 	}
@@ -142,9 +153,30 @@ func (r *resolution) attachNamed(annotations []annotation) {
 			problem, help := r.unavailable(p)
 			r.diagnose(p.ref, snapshot.Error, codeUnavailable, a.path, problem+", so "+r.effect(), help)
 			r.attach(p, p.closed, ir.ByName, a.path)
+			r.closeStreamListeners(p)
 		}
 	}
 	r.reportConflicts()
+}
+
+// closeStreamListeners closes the TCP and TLS listeners of a Gateway or ListenerSet that waits for a policy. A policy on the whole
+// object covers those only with an IP list, and this one may have such a list.
+func (r *resolution) closeStreamListeners(p *policy) {
+	add := func(name gw.SectionName, protocol gw.ProtocolType) {
+		if protocol == gw.TCPProtocolType || protocol == gw.TLSProtocolType {
+			r.attachments = append(r.attachments, ir.Attachment{Target: r.object.Ref, Section: string(name), Policy: p.closed})
+		}
+	}
+	switch spec := r.object.Spec.(type) {
+	case *gw.GatewaySpec:
+		for _, l := range spec.Listeners {
+			add(l.Name, l.Protocol)
+		}
+	case *gw.ListenerSetSpec:
+		for _, l := range spec.Listeners {
+			add(l.Name, l.Protocol)
+		}
+	}
 }
 
 // unavailable explains why a route cannot use the policy that it names.
@@ -248,11 +280,11 @@ func LimitsAccess(p *ir.RoutePolicy) bool {
 	return p.Closed || slices.ContainsFunc(p.Guards, func(g ir.PolicyGuard) bool { return g.Feature.ControlsAccess() })
 }
 
-// findAncestors returns the parents of a Gateway API route, and any other route itself.
+// findAncestors returns the parents of a Gateway API route, and any other object itself.
 func (r *resolution) findAncestors() (out []ir.ParentStatus) {
 	switch {
 	case r.route.policies == nil:
-	case r.own.Status == nil:
+	case r.own.Status == nil, !isRoute(r.object.Ref):
 		o := r.object
 		out = append(out, ir.ParentStatus{Parent: ir.ParentRef{Group: o.Group, Kind: o.Kind, Namespace: o.Namespace, Name: o.Name}, Controller: gatewayapi.Controllers[0]})
 	default:
