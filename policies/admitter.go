@@ -48,7 +48,7 @@ type Options struct {
 	ClusterDomain string
 	// AmbassadorID selects the objects of this installation; "" means "default".
 	AmbassadorID string
-	// Foreign, if set, returns a note for a Policy that belongs to another installation, and nil for any other. The note replaces
+	// Foreign, if set, returns a note for a Policy or exception that belongs to another installation, and nil for any other. The note replaces
 	// the errors of such a Policy if its namespace may not define policies here.
 	Foreign func(*snapshot.Object) *snapshot.Diagnostic
 	// Stored, if set, returns the JSON of an object as an API server would store it. Admission rules receive that in place of Raw.

@@ -55,6 +55,36 @@ func (a *Admitter) loadObjects(ps *policyState, s *snapshot.Snapshot, supply *Su
 		append(supplied.InvalidExceptions, inSnapshot.InvalidExceptions...))
 	policies := slices.Concat(supplied.Policies, supplied.InvalidPolicies, inSnapshot.Policies, inSnapshot.InvalidPolicies)
 	l.loadPolicies(l.withoutForeign(policies), supply)
+	l.removeForeignExceptions()
+}
+
+// annotationInstallation names the installation of an object.
+const annotationInstallation = "getambassador.io/ambassador-id"
+
+// removeForeignExceptions removes the exceptions that name another installation. An exception stays if its Policy names the same
+// one, because that Policy applies here too.
+func (l *objectLoader) removeForeignExceptions() {
+	if l.options.Foreign == nil {
+		return
+	}
+	ps := l.into
+	installationOf := map[string]string{}
+	for _, p := range ps.set.Policies {
+		if p.Object != nil {
+			installationOf[p.ID] = p.Object.Annotations[annotationInstallation]
+		}
+	}
+	ps.exceptions = slices.DeleteFunc(ps.exceptions, func(x *api.Exception) bool {
+		id := x.Object.Annotations[annotationInstallation]
+		if id == "" || id == installationOf[x.Spec.Policy] {
+			return false
+		}
+		note := l.options.Foreign(x.Object)
+		if note != nil {
+			l.report(*note)
+		}
+		return note != nil
+	})
 }
 
 func snapshotWith(objects []*snapshot.Object) *snapshot.Snapshot {

@@ -39,6 +39,7 @@ func (c Scope) Warning(o *snapshot.Object) *snapshot.Diagnostic {
 	switch authority := c.HasAuthority(o); {
 	case !Annotated(o) && !authority:
 		return c.Ignored(o)
+	case o.GroupKind() == policy.KindException: // It is ignored unless its Policy has the same ID, and so has this warning.
 	case Annotated(o) && authority && !c.IgnoreOthers:
 		return new(o.About(snapshot.Warning, codeAppliedHere, "metadata.annotations",
 			fmt.Sprintf("the object belongs to installation %q, but installation %q applies it too", owner(o), c.id()), "set --ignore-other-installations there"))
