@@ -22,8 +22,27 @@ const (
 // AnyQuery ends a regular expression on the header :path whose start describes only the path.
 const AnyQuery = `(?:[?].*)?`
 
-// regexToken matches a slash, and the parts of a regular expression in which a slash cannot be replaced.
-var regexToken = regexp.MustCompile(`\\Q.*?(?:\\E|$)|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]\\])*\]|\\.|/`)
+// regexToken matches a slash, and the parts of a regular expression in which a slash cannot be replaced. A class includes its + or *.
+var regexToken = regexp.MustCompile(`\\Q.*?(?:\\E|$)|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]\\])*\][+*]?|\\x2[fF]|\\.|/`)
+
+// withSlashSpellings returns a regexToken that also matches the spellings of a slash, if it names the slash.
+func withSlashSpellings(token string) string {
+	single := token
+	if token[0] == '[' {
+		single = strings.TrimRight(token, "+*")
+	}
+	repetition := token[len(single):]
+	switch strings.ToLower(single) {
+	case "/", `\/`, `\x2f`, "[/]", `[\/]`, `[\x2f]`:
+		return "(?:" + slashes + ")" + repetition
+	}
+	// A repeated class such as [a-z/]+ matches // already, and a longer pattern could exceed the size limit.
+	listsSlash := token[0] == '[' && token[1] != '^' && strings.Contains(token, "/")
+	if listsSlash && repetition == "" {
+		return "(?:" + token + "|" + slashes + ")"
+	}
+	return token
+}
 
 // PathSpellings returns a regular expression for the paths that a backend can read as one that m matches, such as //admin.
 // further are alternatives to a Path that is not a regular expression.
@@ -31,12 +50,7 @@ func (m *Match) PathSpellings(further ...string) string {
 	paths, end := append([]string{m.Path}, further...), parameters
 	switch m.PathKind {
 	case PathRegex:
-		return "(?:" + regexToken.ReplaceAllStringFunc(m.Path, func(token string) string {
-			if token == "/" || token == `\/` {
-				return "(?:" + slashes + ")"
-			}
-			return token
-		}) + ")" + end
+		return "(?:" + regexToken.ReplaceAllStringFunc(m.Path, withSlashSpellings) + ")" + end
 	case PathSegments:
 		for i := range paths {
 			paths[i] = strings.TrimRight(paths[i], "/")
