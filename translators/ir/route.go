@@ -279,11 +279,12 @@ func (c *CORS) RemovedHeaders() []string {
 	const origin, credentials = "access-control-allow-origin", "access-control-allow-credentials"
 	switch {
 	case c == nil:
-	case c.Exclusive:
-		return []string{origin, credentials}
 	case slices.Contains(c.Origins, "*"):
 		// Envoy echoes every origin. With the backend's credentials header, any page could read a signed-in user's responses.
+		// The backend's own "*" stays, because a CDN can cache the response to a request without Origin for all pages.
 		return []string{credentials}
+	case c.Exclusive:
+		return []string{origin, credentials}
 	}
 	return nil
 }
