@@ -27,6 +27,8 @@ type configState struct {
 	// scopes are those for which the guards were placed.
 	scopes []*scope
 	slots  guards.SlotSet
+	// removesClaim is that of the last hostSummary.
+	removesClaim bool
 	// inheritedSize has the bytes that guards added to the last encoding, less those that shared defaults saved, and a margin for an edit.
 	inheritedSize int
 	// rewritten is the last output of an extension, and restored is that with the slots.
@@ -41,6 +43,8 @@ type hostSummary struct {
 	inherits bool
 	// marksRetries is set if a route retries only idempotent requests.
 	marksRetries bool
+	// removesClaim is set if the requests of the hosts can have ir.ClaimedProtoHeader.
+	removesClaim bool
 	// size estimates the encoding of the virtual hosts, without inherited settings.
 	size int
 }
@@ -54,7 +58,9 @@ func (e *Emitter) routeConfig(rc *ir.RouteConfig, old *cachedResource[ir.RouteCo
 	now := &configState{hosts: make([]*cachedHost, len(rc.VirtualHosts)), revisions: make([]uint64, len(rc.VirtualHosts))}
 	now.findDomainConflicts(rc, prev)
 	hosts := e.encodeHosts(rc, prev, now)
-	changed := hosts.changed || old == nil || old.src != rc || old.resource == nil
+	hosts.removesClaim = e.slots.keepsClaim[rc.Name]
+	now.removesClaim = hosts.removesClaim
+	changed := hosts.changed || old == nil || old.src != rc || old.resource == nil || now.removesClaim != prev.removesClaim
 	now.scopes = e.slots.ofHosts(rc.Name)
 	if hosts.inherits {
 		now.slots, now.inheritedSize = prev.slots, prev.inheritedSize
@@ -131,6 +137,9 @@ func frameOf(rc *ir.RouteConfig, hosts hostSummary, f *checks.Errors) configFram
 	}
 	if rc.Sources != nil {
 		after.RequestHeadersToRemove = []string{ir.LabelHeader}
+	}
+	if hosts.removesClaim {
+		after.RequestHeadersToRemove = append(after.RequestHeadersToRemove, ir.ClaimedProtoHeader)
 	}
 	head := f.Marshal("", before)
 	tail := f.Marshal("", after)

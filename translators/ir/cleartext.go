@@ -10,5 +10,5 @@ const (
 	ClearTextForbidden
 )
 
-// ClaimedProtoHeader holds the client's x-forwarded-proto on a chain with KeepsClaimedProto. A backend can receive it.
+// ClaimedProtoHeader holds the client's x-forwarded-proto on a chain with KeepsClaimedProto. Backends do not receive it.
 const ClaimedProtoHeader = "x-chancery-claimed-proto"
