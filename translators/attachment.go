@@ -48,7 +48,7 @@ func (c *Compiler) reserveIdentities(x *compilation) {
 
 func (c *Compiler) redirectFirst(x *compilation) {
 	x.update(c.redirects.RedirectFirst(x.Program))
-	x.update(c.redirects.RequireHTTPS(x.Admitted, x.Program))
+	x.update(c.redirects.RequireHTTPS(x.Admitted, x.Program, c.attachments.ListenerGuards(x.Admitted), c.fragmentsOf))
 }
 
 func (c *Compiler) encodeQueries(x *compilation) {

@@ -37,6 +37,7 @@ type policyAttacher interface {
 	ApplyToUnserved(*snapshot.Snapshot, *ir.Program) *ir.Program
 	GuardModuleRoutes(*snapshot.Snapshot, *ir.Program) *ir.Program
 	AnswerPreflights(*snapshot.Snapshot, *ir.Program) *ir.Program
+	ListenerGuards(*snapshot.Snapshot) attach.ListenerGuards
 	ServicesOf(source snapshot.Ref) []snapshot.Ref
 }
 
@@ -53,7 +54,7 @@ type bypassCloser interface {
 // httpsRedirector is an *https.Stage.
 type httpsRedirector interface {
 	RedirectFirst(*ir.Program) (*ir.Program, []snapshot.Diagnostic)
-	RequireHTTPS(*snapshot.Snapshot, *ir.Program) (*ir.Program, []snapshot.Diagnostic)
+	RequireHTTPS(*snapshot.Snapshot, *ir.Program, attach.ListenerGuards, func(snapshot.Ref) *ir.Fragments) (*ir.Program, []snapshot.Diagnostic)
 }
 
 // routeCloser is an *ir.Rewriter.

@@ -165,6 +165,7 @@ func (t *translation) closeWithoutValidation(g *gatewayPlan, s *section, f *ir.S
 	f.TLS, s.secrets = nil, nil
 	if !f.Demanding { // Tenants' listeners below this hostname must not lose the check that they inherit.
 		f.Demanding, f.DemandsForHostname = true, true
+		f.LacksCA = true // Any typo in the settings of a Gateway without certificates would otherwise end its clear text too.
 	}
 	t.fail(codeSettingFailed, l.path, "listener "+f.Listener+" rejects all clients, because "+f.Closed, codeSettingFailed.Cure)
 }

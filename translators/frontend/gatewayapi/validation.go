@@ -72,6 +72,7 @@ func (t *translation) applyClientValidation(g *gatewayPlan, s *section, f *ir.Se
 		const why = "no valid CA certificate for client validation"
 		s.accepted.fail(string(gw.ListenerReasonNoValidCACertificate), why)
 		f.Closed = why
+		f.LacksCA = true
 		return
 	}
 	secret, err := t.caSecret(bundle)

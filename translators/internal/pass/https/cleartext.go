@@ -15,6 +15,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/frontend/gatewayapi"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/attach"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -28,22 +29,30 @@ type clearPort struct {
 	number, public uint32
 	// overwritesProto is set if Envoy replaces a client's x-forwarded-proto before routing.
 	overwritesProto bool
+	// knowsProxies is set if Envoy rejects a claim of HTTPS from any peer outside trustedProxies.
+	knowsProxies bool
 }
 
 // clearHost is the state of RequireHTTPS for one virtual host.
 type clearHost struct {
 	port clearPort
-	// mayRedirect is set if a route needs HTTPS. secure are then the host's counterparts.
+	// mayRedirect is set if a route needs HTTPS. secure are the host's counterparts then, and if their listeners may have guards.
 	mayRedirect bool
 	secure      []secureHost
+	// acceptsClaims is set if a redirect spares any client that claims HTTPS.
+	acceptsClaims bool
 	// redirects lets the unchanged redirects of a route keep their pointers.
 	redirects   map[*ir.Route][]*ir.Route
 	diagnostics []snapshot.Diagnostic
 }
 
 // RequireHTTPS puts a redirect in front of each clear-text route that has a password or a login, or that forbids HTTP, if its rule
-// is also served over HTTPS. It warns about the other routes that take requests from a redirect.
-func (s *Stage) RequireHTTPS(objects *snapshot.Snapshot, p *ir.Program) (*ir.Program, []snapshot.Diagnostic) {
+// is also served over HTTPS. It does the same if HTTPS serves the rule only behind the guard of a listener. It warns about the other
+// routes that take requests from a redirect.
+func (s *Stage) RequireHTTPS(
+	objects *snapshot.Snapshot, p *ir.Program, policies attach.ListenerGuards, fragmentsOf func(snapshot.Ref) *ir.Fragments,
+) (*ir.Program, []snapshot.Diagnostic) {
+	guards := newListenerGuards(objects, policies, fragmentsOf)
 	s.chains.Update(p.Listeners)
 	ports := s.clearPorts(objects, p)
 	var side *httpsSide
@@ -57,9 +66,10 @@ func (s *Stage) RequireHTTPS(objects *snapshot.Snapshot, p *ir.Program) (*ir.Pro
 		if isChanged {
 			now.mayRedirect = isClear && slices.ContainsFunc(t.Host.Routes, needsHTTPS)
 		}
-		if now.mayRedirect {
+		maySkipGuard := isClear && guards.mayExist && isOfGateway(t.Host)
+		if now.mayRedirect || maySkipGuard {
 			if side == nil {
-				side = newHTTPSSide(objects, p)
+				side = newHTTPSSide(objects, p, guards)
 			}
 			now.secure = side.counterparts(t.Host)
 		}
@@ -70,7 +80,7 @@ func (s *Stage) RequireHTTPS(objects *snapshot.Snapshot, p *ir.Program) (*ir.Pro
 			}
 			t.State = now
 		}
-		if len(t.State.redirects) > 0 && now.port.overwritesProto {
+		if t.State.acceptsClaims && now.port.overwritesProto {
 			readsClaim[t.Config.Name] = true
 		}
 		diagnostics = append(diagnostics, t.State.diagnostics...)
@@ -91,7 +101,7 @@ func (s *Stage) clearPorts(objects *snapshot.Snapshot, p *ir.Program) map[string
 		}
 		for _, c := range l.Chains {
 			if c.HTTP != nil && s.chains.ClearText[c.HTTP.RouteConfig] {
-				ports[c.HTTP.RouteConfig] = clearPort{l.Port, c.PublicPort, c.HTTP.OverwritesForwardedProto()}
+				ports[c.HTTP.RouteConfig] = clearPort{l.Port, c.PublicPort, c.HTTP.OverwritesForwardedProto(), c.HTTP.TrustedProxies.Ranges != ""}
 			}
 		}
 	}
@@ -120,7 +130,11 @@ func keepClaimedProto(l *ir.Listener, configs map[string]bool) *ir.Listener {
 func needsHTTPS(r *ir.Route) bool {
 	asksBrowser := func(f *ir.Feature) bool { return f != nil && (f.BasicAuth != nil || f.OIDC != nil) }
 	isWanted := r.ClearText == ir.ClearTextForbidden || slices.ContainsFunc(r.Features, asksBrowser)
-	return isWanted && r.ClearText != ir.ClearTextAllowed && isRule(r) && !r.IsChallenge()
+	return isWanted && mayLoseClearText(r)
+}
+
+func mayLoseClearText(r *ir.Route) bool {
+	return r.ClearText != ir.ClearTextAllowed && isRule(r) && !r.IsChallenge()
 }
 
 func (x *clearHost) addRedirects(side *httpsSide, host *ir.VirtualHost, last map[*ir.Route][]*ir.Route) (routes []*ir.Route) {
@@ -132,7 +146,7 @@ func (x *clearHost) addRedirects(side *httpsSide, host *ir.VirtualHost, last map
 	x.redirects = map[*ir.Route][]*ir.Route{}
 	for _, r := range host.Routes {
 		optsOut := hasHostResource && r.ClearText != ir.ClearTextForbidden
-		if needsHTTPS(r) && !optsOut && !x.namesListener(side.objects, host, r) {
+		if mayLoseClearText(r) && !optsOut && !x.namesListener(side.objects, host, r) {
 			added := x.redirectsOf(side, host, r)
 			if reflect.DeepEqual(added, last[r]) {
 				added = last[r]
@@ -152,12 +166,33 @@ func isHostResource(objects *snapshot.Snapshot, o ir.Origin) bool {
 	return o.GroupKind() == v3alpha1.KindHost && objects.Get(v3alpha1.KindHost, o.Namespace, o.Name) != nil
 }
 
-// redirectsOf returns one redirect for each domain on which the route has HTTPS, or a single one if that covers the whole host.
-func (x *clearHost) redirectsOf(side *httpsSide, host *ir.VirtualHost, r *ir.Route) (added []*ir.Route) {
+// redirectsOf returns the redirects that precede a route.
+func (x *clearHost) redirectsOf(side *httpsSide, host *ir.VirtualHost, r *ir.Route) []*ir.Route {
+	var serving, guarded, others []secureHost
+	for _, s := range x.secure {
+		if side.serves(s, r) {
+			serving = append(serving, s)
+		}
+	}
+	isGuarded := x.guardedDomains(side.guards, host, r, serving)
+	for _, s := range serving {
+		if isGuarded[s.domain] {
+			guarded = append(guarded, s)
+		} else if s.closed == nil && needsHTTPS(r) {
+			others = append(others, s)
+		}
+	}
+	x.acceptsClaims = x.acceptsClaims || len(others) > 0
+	// A false claim of HTTPS would skip the listener's guard, so it counts only where Envoy checks the peer.
+	return append(x.redirectsTo(guarded, host, r, x.port.knowsProxies), x.redirectsTo(others, host, r, true)...)
+}
+
+// redirectsTo returns one redirect for each domain of the HTTPS hosts, or a single one if that covers the whole host.
+func (x *clearHost) redirectsTo(secure []secureHost, host *ir.VirtualHost, r *ir.Route, sparesClaims bool) (added []*ir.Route) {
 	ports := map[string]uint32{}
 	var domains []string
-	for _, s := range x.secure {
-		if _, isKnown := ports[s.domain]; !isKnown && side.serves(s, r) {
+	for _, s := range secure {
+		if _, isKnown := ports[s.domain]; !isKnown {
 			ports[s.domain] = s.port
 			domains = append(domains, s.domain)
 		}
@@ -171,11 +206,11 @@ func (x *clearHost) redirectsOf(side *httpsSide, host *ir.VirtualHost, r *ir.Rou
 		return !isServed || port != first
 	}
 	if !slices.ContainsFunc(host.Domains, differs) && !slices.ContainsFunc(domains, differs) {
-		return x.redirect(r, first)
+		return x.redirect(r, first, sparesClaims)
 	}
 	for _, domain := range domains {
 		for _, condition := range hostConditions(domain) {
-			added = append(added, x.redirect(r, ports[domain], condition)...)
+			added = append(added, x.redirect(r, ports[domain], sparesClaims, condition)...)
 		}
 	}
 	return added
@@ -193,8 +228,9 @@ func hostConditions(domain string) []ir.ValueMatch {
 	}
 }
 
-// redirect spares any client that claims HTTPS. A false claim harms only that client, and a redirect would loop behind a tunnel.
-func (x *clearHost) redirect(r *ir.Route, port uint32, conditions ...ir.ValueMatch) []*ir.Route {
+// redirect can spare any client that claims HTTPS. If the route has the guard itself, a false claim harms only that client, and a
+// redirect would loop behind a tunnel.
+func (x *clearHost) redirect(r *ir.Route, port uint32, sparesClaims bool, conditions ...ir.ValueMatch) []*ir.Route {
 	notHTTPS := ir.ValueMatch{Name: "x-forwarded-proto", Kind: ir.ValueExact, Value: "https", Invert: true}
 	// Without a port, Envoy keeps that of the Host header, so 443 can be left out only if clients name none.
 	if port == 443 && x.port.public == 80 {
@@ -203,6 +239,10 @@ func (x *clearHost) redirect(r *ir.Route, port uint32, conditions ...ir.ValueMat
 	// With the rule's name, logs and diff --running attribute the redirect to its object.
 	out := &ir.Route{Name: r.Name, Own: true, Role: ir.RoleRuleRedirect, Match: r.Match, Origins: r.Origins}
 	out.Redirect = &ir.Redirect{HTTPS: true, Port: port, Code: http.StatusPermanentRedirect}
+	if !sparesClaims {
+		out.Match.Headers = slices.Concat(r.Match.Headers, conditions)
+		return []*ir.Route{out}
+	}
 	out.Match.Headers = slices.Concat(r.Match.Headers, conditions, []ir.ValueMatch{notHTTPS})
 	if !x.port.overwritesProto {
 		return []*ir.Route{out}

@@ -19,11 +19,16 @@ type secureHost struct {
 	port uint32
 	// certificate is set if the host also serves Ingresses or Mappings for names that it may have no certificate for.
 	certificate *ir.Secret
+	// verifiesClients is set if the listener requires client certificates, unless it lacks their CA.
+	verifiesClients bool
+	// closed is set for a listener that is not served. host then only names that listener, and has no routes.
+	closed *ir.SectionFragment
 }
 
 // httpsSide finds the HTTPS hosts of one program that have the names of a clear-text host.
 type httpsSide struct {
 	objects *snapshot.Snapshot
+	guards  *listenerGuards
 	// byGateway has the zero key for the hosts of Ingresses and Mappings. Another Gateway can have another address.
 	byGateway map[ir.Origin]*hostname.Index[secureHost]
 	rules     map[*ir.VirtualHost]map[ruleName]bool
@@ -36,9 +41,10 @@ type ruleName struct {
 	name   string
 }
 
-func newHTTPSSide(objects *snapshot.Snapshot, p *ir.Program) *httpsSide {
+func newHTTPSSide(objects *snapshot.Snapshot, p *ir.Program, guards *listenerGuards) *httpsSide {
 	x := &httpsSide{
 		objects:   objects,
+		guards:    guards,
 		byGateway: map[ir.Origin]*hostname.Index[secureHost]{},
 		rules:     map[*ir.VirtualHost]map[ruleName]bool{},
 		leaves:    map[*ir.Secret]*x509.Certificate{},
@@ -64,6 +70,7 @@ func newHTTPSSide(objects *snapshot.Snapshot, p *ir.Program) *httpsSide {
 			gateway := x.gatewayOf(v)
 			for _, domain := range v.Domains {
 				s := secureHost{domain: hostname.WithoutPort(domain), host: v, port: chain.PublicPort}
+				s.verifiesClients = isOfGateway(v) && chain.TLS.VerifiesClients() && !guards.drafts[gateway]
 				isCatchAll := s.domain == "*" && v.Listener == ""
 				borrowsCertificate := v.Parents != nil && hasWideCertificate(chain)
 				if (isCatchAll || borrowsCertificate) && chain.TLS != nil {
@@ -72,6 +79,17 @@ func newHTTPSSide(objects *snapshot.Snapshot, p *ir.Program) *httpsSide {
 				hosts[gateway] = append(hosts[gateway], s)
 			}
 		}
+	}
+	for _, section := range guards.closed {
+		// The host is new in each compile, so the redirects follow an edit of the listener's policies.
+		v := &ir.VirtualHost{Listener: section.Listener, Origins: []ir.Origin{section.Origin.Ref}}
+		s := secureHost{domain: section.Hostname, host: v, port: section.PublicPort, closed: section}
+		s.verifiesClients = section.Demanding && !section.LacksCA
+		gateway := section.Gateway
+		if section.WithIngresses {
+			gateway = ir.Origin{}
+		}
+		hosts[gateway] = append(hosts[gateway], s)
 	}
 	for gateway, list := range hosts {
 		x.byGateway[gateway] = hostname.NewIndex(list, func(s secureHost) string { return s.domain })
@@ -133,8 +151,11 @@ func (x *httpsSide) counterparts(v *ir.VirtualHost) (found []secureHost) {
 	return found
 }
 
-// serves reports whether a client can follow a redirect of the route to the HTTPS host.
+// serves reports whether a client can follow a redirect of the route to the HTTPS host, or could if that were not closed.
 func (x *httpsSide) serves(s secureHost, r *ir.Route) bool {
+	if s.closed != nil {
+		return x.guards.attaches(r.Origins[0], s.closed)
+	}
 	if x.rules[s.host] == nil {
 		x.rules[s.host] = map[ruleName]bool{}
 		for _, other := range s.host.Routes {
