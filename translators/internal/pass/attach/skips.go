@@ -9,7 +9,8 @@ import (
 )
 
 var codeRequired = snapshot.Notice.Code("CH-ATTACH-007", "Inherited guard cannot be skipped",
-	"A RoutePolicy lists a guard in skipGuards, but the policy that sets the guard does not allow that. The guard still applies.",
+	"A RoutePolicy lists a guard in skipGuards, but the policy that sets the guard does not allow that. The guard still applies. "+
+		"A team's RoutePolicy can never skip a guard that was translated from the SecurityPolicy of the platform or of another team.",
 	"Remove the guard from spec.skipGuards. Only the owner of the policy that sets it can list it in optionalGuards, which lets every route skip it.")
 
 // asksToSkip reports whether the layer lists a guard of a wider layer in skipGuards.
@@ -17,21 +18,37 @@ func (l layer) asksToSkip(from layer, g ir.PolicyGuard) bool {
 	return l.level > from.level && !l.isBorrowed() && slices.Contains(l.Skip, g.Name)
 }
 
-// skips reports whether a narrower policy removes the guard.
-func (a *attachedRoute) skips(from layer, g ir.PolicyGuard) bool {
-	return g.Optional && slices.ContainsFunc(a.layers, func(l layer) bool { return l.asksToSkip(from, g) })
+// mayOverride reports whether the layer's author may lift the optional guards of another layer. The guards of a translated
+// SecurityPolicy are optional only so that a narrower SecurityPolicy can replace them. Their author has offered no exemption to
+// the teams, whose role may allow RoutePolicies but no SecurityPolicies.
+func (l layer) mayOverride(from layer) bool {
+	if !from.isFromSecurityPolicy() || l.isFromSecurityPolicy() || l.Platform {
+		return true
+	}
+	isSameTenant := slices.Contains(from.Namespaces, l.Origin.Namespace)
+	return isSameTenant || l.Origin.Namespace == from.Origin.Namespace
 }
 
-// reportIfRequired warns each narrower policy that asks to skip a guard that is not optional.
+// skips reports whether a narrower policy removes the guard.
+func (a *attachedRoute) skips(from layer, g ir.PolicyGuard) bool {
+	return g.Optional && slices.ContainsFunc(a.layers, func(l layer) bool { return l.asksToSkip(from, g) && l.mayOverride(from) })
+}
+
+// reportIfRequired warns each narrower policy that asks to skip a guard that still applies.
 func (a *attachedRoute) reportIfRequired(from layer, g ir.PolicyGuard) {
-	if g.Optional {
+	if a.skips(from, g) {
 		return
 	}
 	for _, l := range a.layers {
 		if l.asksToSkip(from, g) {
 			path := fmt.Sprintf("spec.skipGuards[%d]", slices.Index(l.Skip, g.Name))
 			message := fmt.Sprintf("%s of %s is not optional, so it still applies", g.Name, from.Origin.Ref)
-			a.diagnostics = append(a.diagnostics, l.Origin.About(snapshot.Warning, codeRequired, path, message, codeRequired.Cure))
+			help := codeRequired.Cure
+			if !l.mayOverride(from) {
+				message = fmt.Sprintf("%s comes from %s, which a team's RoutePolicy cannot skip, so it still applies", g.Name, from.Origin.Root().Ref)
+				help = "give the route its own SecurityPolicy, or ask the platform team for a RoutePolicy that selects the route and skips the guard"
+			}
+			a.diagnostics = append(a.diagnostics, l.Origin.About(snapshot.Warning, codeRequired, path, message, help))
 		}
 	}
 }

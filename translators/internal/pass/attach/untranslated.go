@@ -82,7 +82,8 @@ func replacesRules(standIn layer, candidates []replacement) bool {
 	for _, r := range candidates {
 		f := r.guard.Feature
 		// A route's list usually adds to its Gateway's. Only skipGuards shows that it is meant as a replacement.
-		isAdditional := standIn.isInherited() && !slices.Contains(r.from.Skip, r.guard.Name)
+		skipsParent := slices.Contains(r.from.Skip, r.guard.Name) && r.from.mayOverride(standIn)
+		isAdditional := standIn.isInherited() && !skipsParent
 		onlyDenies := strength.Declared(f) == ir.DenyList
 		hasSameDefault := onlyDenies == (rules.DefaultAction == "Allow")
 		if isAdditional || !hasSameDefault || f.Traits().Guard == ir.GuardAuthentication {
