@@ -1038,7 +1038,7 @@ spec:
                                   nullable: true
                                   type: string
                                 suffixes:
-                                  description: Accepted endings of the claim or of an element, such as @example.com. Set values, suffixes or both.
+                                  description: Accepted endings of the claim or of an element, such as @example.com. A domain name matches only the whole value, or after @, a dot, a colon or a slash. Set values, suffixes or both.
                                   items:
                                     type: string
                                   nullable: true
@@ -1062,7 +1062,7 @@ spec:
                                   nullable: true
                                   type: string
                                 suffixes:
-                                  description: Accepted endings of the header, such as @example.com. Set values, suffixes or both.
+                                  description: Accepted endings of the header, such as @example.com. A domain name matches only the whole value, or after @, a dot, a colon or a slash. Set values, suffixes or both.
                                   items:
                                     type: string
                                   nullable: true

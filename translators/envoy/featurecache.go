@@ -22,6 +22,8 @@ type featureKey struct {
 	pathPrefix string
 	// identity names the guards that an authorization reads.
 	identity string
+	// repeatedHeaders has the names of guards.RepeatedHeaders, separated by spaces.
+	repeatedHeaders string
 }
 
 func featureKeyOf(x *ir.Feature, m *ir.Match) featureKey {
@@ -91,6 +93,9 @@ func (e *Emitter) routeFeature(r *ir.Route, x *ir.Feature) *cachedFeature {
 		identity, untrusted = e.identityOf(r, x)
 		key.identity = fmt.Sprint(identity.Key(), untrusted)
 	}
+	if handlesRepeatedHeaders(x) {
+		key.repeatedHeaders = strings.Join(guards.RepeatedHeaders(r.Features), " ")
+	}
 	c := e.features.features[key]
 	if c != nil && e.isCurrent(c) {
 		return c
@@ -103,6 +108,13 @@ func (e *Emitter) routeFeature(r *ir.Route, x *ir.Feature) *cachedFeature {
 	}
 	e.features.features[key] = c
 	return c
+}
+
+func handlesRepeatedHeaders(x *ir.Feature) bool {
+	if x == nil {
+		return false
+	}
+	return x.Authorization != nil || x.ExternalAuth != nil
 }
 
 // identityOf translates the guards that an authorization reads. The attach stage has checked them, unless a Wasm module has changed the route.
@@ -163,6 +175,7 @@ func (e *Emitter) translateFeature(key featureKey, identity guards.Identity, rou
 	}
 	c.Feature = guards.Translate(key.feature, guards.Environment{
 		PathPrefix: key.pathPrefix, Credentials: e.features.credentials, Identity: identity, Older: e.older(guards.FeatureChainMinor), Submit: submit,
+		RepeatedHeaders: strings.Fields(key.repeatedHeaders),
 	})
 	return c
 }

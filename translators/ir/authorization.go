@@ -3,8 +3,10 @@ package ir
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // Authorization admits or rejects a request by the identity that the route's other guards have established. Rejected requests get 403.
@@ -28,11 +30,43 @@ type AuthorizationRule struct {
 }
 
 // IdentityCondition matches a claim or header that equals one of Values or ends with one of Suffixes. Of a list, one element must match.
+// In an allow rule, a suffix that is a domain name matches only the whole value, or after "@", ".", ":" or "/".
 type IdentityCondition struct {
 	// Name is that of a header in lower case, or of a claim as for RequiredClaim.
 	Name     string   `json:"name"`
 	Values   []string `json:"values,omitempty"`
 	Suffixes []string `json:"suffixes,omitempty"`
+}
+
+// AsAllowRule returns the rule with only literal suffixes, for a rule of Allow. The suffix example.com must not admit
+// eve@notexample.com. A deny rule needs no conversion, because a wider match is its safe side.
+func (r AuthorizationRule) AsAllowRule() AuthorizationRule {
+	r.Claims = withWholeDomains(r.Claims)
+	r.Headers = withWholeDomains(r.Headers)
+	return r
+}
+
+// domainBoundaries precede a domain in a mail address, a subdomain, a URN and a URL. A role such as shop:orders.read has that form too.
+var domainBoundaries = []string{"@", ".", ":", "/"}
+
+var domainName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(?:[\pL\pN][\pL\pN-]*\.)+\pL[\pL\pN-]+$`) })
+
+func withWholeDomains(conditions []IdentityCondition) (out []IdentityCondition) {
+	for _, written := range conditions {
+		c := IdentityCondition{Name: written.Name, Values: slices.Clip(written.Values)}
+		for _, suffix := range written.Suffixes {
+			if !domainName().MatchString(suffix) {
+				c.Suffixes = append(c.Suffixes, suffix)
+				continue
+			}
+			c.Values = append(c.Values, suffix)
+			for _, boundary := range domainBoundaries {
+				c.Suffixes = append(c.Suffixes, boundary+suffix)
+			}
+		}
+		out = append(out, c)
+	}
+	return out
 }
 
 // String implements FeatureConfig.

@@ -57,7 +57,12 @@ func admitsMore(was *ir.Authorization, now []*ir.Feature) string {
 	}
 	// A request must pass each guard, so one guard that allows no more than was is enough.
 	detail := "authorization no longer requires " + listutil.Joined(was.Allow, describeRule)
-	isNew := func(rule ir.AuthorizationRule) bool { return !isCovered(rule, slices.Concat(was.Allow, denied)) }
+	var known []ir.AuthorizationRule
+	for _, rule := range was.Allow {
+		known = append(known, rule.AsAllowRule())
+	}
+	known = append(known, denied...)
+	isNew := func(rule ir.AuthorizationRule) bool { return !isCovered(rule.AsAllowRule(), known) }
 	for _, f := range now {
 		if len(f.Authorization.Allow) == 0 {
 			continue

@@ -671,7 +671,7 @@ spec:
                                   nullable: true
                                   type: string
                                 suffixes:
-                                  description: Accepted endings of the claim or of an element, such as @example.com. Set values, suffixes or both.
+                                  description: Accepted endings of the claim or of an element, such as @example.com. A domain name matches only the whole value, or after @, a dot, a colon or a slash. Set values, suffixes or both.
                                   items:
                                     type: string
                                   nullable: true
@@ -695,7 +695,7 @@ spec:
                                   nullable: true
                                   type: string
                                 suffixes:
-                                  description: Accepted endings of the header, such as @example.com. Set values, suffixes or both.
+                                  description: Accepted endings of the header, such as @example.com. A domain name matches only the whole value, or after @, a dot, a colon or a slash. Set values, suffixes or both.
                                   items:
                                     type: string
                                   nullable: true

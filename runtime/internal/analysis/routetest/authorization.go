@@ -24,7 +24,7 @@ func (c *client) authorization(features []*ir.Feature, withHeaders bool) func(*i
 		if readsHeaders := len(sources.Headers) > 0; readsHeaders != withHeaders {
 			return nil
 		}
-		matches := func(rule ir.AuthorizationRule) bool { return c.matchesRule(rule, sources, false) }
+		matches := func(rule ir.AuthorizationRule) bool { return c.matchesRule(rule.AsAllowRule(), sources, false) }
 		denies := func(rule ir.AuthorizationRule) bool { return c.matchesRule(rule, sources, true) }
 		rejection := &response{status: http.StatusForbidden, rejectedBy: "authorization"}
 		if i := slices.IndexFunc(f.Authorization.Deny, denies); i >= 0 {

@@ -133,7 +133,15 @@ func TestAuthorizationOnEnvoy(t *testing.T) {
 			{"optional", []string{strings.Replace(tokens, "{", "{optional: true, ", 1)}, []string{allowAdmins}, []exchange{{nil, "403"}, {bearer(ann), "200 ann"}}},
 			{"skipped", []string{tokens + and + skipOffice}, []string{allowAdmins}, []exchange{{inOffice(bearer(ann)), "403"}, {bearer(ann), "200 ann"}}},
 			{"server", []string{server}, []string{allowAnn}, []exchange{{names("ann"), "200 ann"}, {names("bob"), "403"}, {nil, "403"}, {names("ann bob"), "403"}}},
-			{"server-deny", []string{server}, []string{denyBob}, []exchange{{names("cat"), "200 cat"}, {names("bob"), "403"}, {names("cat bob"), "403"}}},
+			{"server-deny", []string{server}, []string{denyBob}, []exchange{{names("cat"), "200 cat"}, {names("bob"), "403"}, {names("cat bob"), "403"},
+				{names("bob cat"), "403"}, {names("dan|bob cat"), "403"}, {names("dan cat"), "200 cat"}}},
+			// The deny rule changes neither the line that an allow rule reads, nor the value that replaces the token's.
+			{"server-both", []string{server, denyBob}, []string{allowAnn}, []exchange{
+				{names("ann"), "200 ann"}, {names("cat ann"), "200 ann"}, {names("ann cat"), "403"}, {names("bob ann"), "403"}, {nil, "403"}}},
+			{"two-sources", []string{tokens, server}, []string{allowAdmins, denyBob}, []exchange{
+				{append(bearer(ann), names("cat")...), "200 cat"}, {bearer(ann), "200 ann"}, {append(bearer(ann), names("bob cat")...), "403"}}},
+			{"domain", []string{tokens}, []string{"authorization: {allow: [{claims: [{name: email, suffixes: [example.com]}]}]}"}, []exchange{
+				{mail("cat@example.com"), "200 cat"}, {mail("cat@eu.example.com"), "200 cat"}, {mail("example.com"), "200 cat"}, {mail("cat@notexample.com"), "403"}}},
 			{"grpc", []string{rpc}, []string{allowAnn}, []exchange{{names("ann"), "200 ann"}, {nil, "403"}, {names("bob ann"), "403"}}},
 			{"password", nil, []string{"basicAuth: {secretRef: {name: users}, userHeader: x-user}", allowAnn}, []exchange{
 				{nil, "401"}, {basicLogin("ann", "password"), "200 ann"}, {basicLogin("bob", "password"), "403"}}},

@@ -55,6 +55,9 @@ type verifiedToken struct {
 
 func translateAuthorization(b *featureBuilder, c *ir.Authorization) {
 	b.ID = ShortHash(b.ID, b.Identity.Key())
+	if len(b.RepeatedHeaders) > 0 {
+		b.ID = ShortHash(b.ID, b.RepeatedHeaders)
+	}
 	var conditions []*configv3.Principal
 	if len(c.Deny) > 0 {
 		conditions = append(conditions, build.Not(b.anyRule(c.Deny, true)))
@@ -80,16 +83,20 @@ func translateAuthorization(b *featureBuilder, c *ir.Authorization) {
 func (b *featureBuilder) anyRule(rules []ir.AuthorizationRule, denies bool) *configv3.Principal {
 	var matches []*configv3.Principal
 	for _, rule := range rules {
+		if !denies {
+			rule = rule.AsAllowRule()
+		}
 		var conditions []*configv3.Principal
 		if len(rule.Claims) > 0 {
 			conditions = append(conditions, b.hasClaims(rule.Claims, denies))
 		}
 		for _, header := range rule.Headers {
-			condition := b.hasHeader(header)
+			b.checkHeaderCondition(header)
 			if denies {
-				condition = b.orClaimsOfHeader(orItemsOfHeader(condition, header), header)
+				conditions = append(conditions, b.orClaimsOfHeader(b.hasDeniedHeader(header), header))
+			} else {
+				conditions = append(conditions, hasValue(build.HasHeader, header))
 			}
-			conditions = append(conditions, condition)
 		}
 		if len(rule.Addresses) > 0 {
 			b.claimValues += len(rule.Addresses)
@@ -157,7 +164,7 @@ func (b *featureBuilder) orClaimsOfHeader(condition *configv3.Principal, c ir.Id
 	return build.AnyOf(either)
 }
 
-func (b *featureBuilder) hasHeader(c ir.IdentityCondition) *configv3.Principal {
+func (b *featureBuilder) checkHeaderCondition(c ir.IdentityCondition) {
 	b.checkCondition(c)
 	for _, guard := range b.Identity.Headers[c.Name] {
 		if !guard.Removes(c.Name) { // The rule must not match a client's own x-request-id.
@@ -167,33 +174,48 @@ func (b *featureBuilder) hasHeader(c ir.IdentityCondition) *configv3.Principal {
 			b.Errs.Add(checks.TooOld, "", "the header %s needs a claim with a dot in its name, which requires Envoy 1.%d", c.Name, FeatureChainMinor)
 		}
 	}
+}
+
+// headerTest returns a condition on a header: build.HasHeader or hasLine.
+type headerTest func(name string, value *matcherv3.StringMatcher) *configv3.Principal
+
+// hasDeniedHeader is the condition of a deny rule on a header, and on each line in which an auth server has sent it.
+func (b *featureBuilder) hasDeniedHeader(c ir.IdentityCondition) *configv3.Principal {
+	condition := hasValueOrItem(build.HasHeader, c)
+	if !slices.Contains(b.RepeatedHeaders, c.Name) {
+		return condition
+	}
+	return build.AnyOf([]*configv3.Principal{condition, hasValueOrItem(hasLine, c)})
+}
+
+func hasValue(has headerTest, c ir.IdentityCondition) *configv3.Principal {
 	var either []*configv3.Principal
 	for _, value := range c.Values {
-		either = append(either, build.HasHeader(c.Name, build.Exactly(value)))
+		either = append(either, has(c.Name, build.Exactly(value)))
 	}
 	for _, suffix := range c.Suffixes {
-		either = append(either, build.HasHeader(c.Name, endingWith(suffix)))
+		either = append(either, has(c.Name, endingWith(suffix)))
 	}
 	return build.AnyOf(either)
 }
 
-// orItemsOfHeader extends a deny rule's condition on a header to the items of a list. A regular expression would be shorter, but
+// hasValueOrItem extends hasValue to the items of a list, for a deny rule. A regular expression would be shorter, but
 // Envoy limits its size.
-func orItemsOfHeader(condition *configv3.Principal, c ir.IdentityCondition) *configv3.Principal {
-	either := []*configv3.Principal{condition}
+func hasValueOrItem(has headerTest, c ir.IdentityCondition) *configv3.Principal {
+	either := []*configv3.Principal{hasValue(has, c)}
 	for _, separator := range ir.ListSeparators {
 		var items []*configv3.Principal
 		for _, value := range c.Values {
-			first := build.HasHeader(c.Name, startingWith(value+separator))
-			inner := build.HasHeader(c.Name, build.Containing(separator+value+separator))
-			last := build.HasHeader(c.Name, endingWith(separator+value))
+			first := has(c.Name, startingWith(value+separator))
+			inner := has(c.Name, build.Containing(separator+value+separator))
+			last := has(c.Name, endingWith(separator+value))
 			items = append(items, first, inner, last)
 		}
-		for _, suffix := range c.Suffixes { // The given condition covers the last item.
-			items = append(items, build.HasHeader(c.Name, build.Containing(suffix+separator)))
+		for _, suffix := range c.Suffixes { // hasValue covers the last item.
+			items = append(items, has(c.Name, build.Containing(suffix+separator)))
 		}
 		// Most headers are not lists, so one comparison saves all the others.
-		isList := build.HasHeader(c.Name, build.Containing(separator))
+		isList := has(c.Name, build.Containing(separator))
 		either = append(either, build.AllOf([]*configv3.Principal{isList, build.AnyOf(items)}))
 	}
 	return build.AnyOf(either)
@@ -225,7 +247,7 @@ func (b *featureBuilder) requireOneIdentity() {
 	for name, sources := range b.Identity.byHeader() {
 		for _, guard := range sources {
 			names = append(names, guard.claimHeaders...)
-			if guard.repeatsHeaders {
+			if guard.repeatsHeaders || slices.Contains(b.RepeatedHeaders, name) {
 				names = append(names, name)
 			}
 		}
@@ -234,9 +256,17 @@ func (b *featureBuilder) requireOneIdentity() {
 		return
 	}
 	list := strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), " ")
+	context := map[string]string{"headers": list}
+	id := ShortHash("identity", list)
+	script := oneIdentityScript
+	if len(b.RepeatedHeaders) > 0 { // Each script of the route needs all of them, because any can run first.
+		context["repeated"] = strings.Join(b.RepeatedHeaders, " ")
+		id = ShortHash(id, b.RepeatedHeaders)
+		script = slices.Concat(oneIdentityScript, lastLineScript)
+	}
 	x := b.add(orderOneIdentity, &luav3.Lua{
-		DefaultSourceCode: build.DataSource(oneIdentityScript, ""), SharedVmId: "chancery.identity", ClearRouteCache: wrapperspb.Bool(false),
-		FilterContext: build.StringStruct(map[string]string{"headers": list}),
+		DefaultSourceCode: build.DataSource(script, ""), SharedVmId: "chancery.identity", ClearRouteCache: wrapperspb.Bool(false),
+		FilterContext: build.StringStruct(context),
 	})
-	x.identify(ShortHash("identity", list), false) // The rules of all routes share the filter.
+	x.identify(id, false) // The rules of all routes share the filter.
 }

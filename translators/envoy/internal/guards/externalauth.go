@@ -28,7 +28,7 @@ import (
 func init() { registerFeature(translateExternalAuth) }
 
 func translateExternalAuth(b *featureBuilder, c *ir.ExternalAuth) {
-	b.repeatsHeaders = c.Service.GRPC || c.Subrequest
+	b.repeatsHeaders = keepsEveryLine(c)
 	u, err := url.Parse(normalURL(c.Service.URL))
 	appendsPath := c.ForwardAuth && !c.ExactURL
 	checks.HeaderValue("pathPrefix", &ir.HeaderValue{Name: ":path", Value: c.PathPrefix}, &b.Errs)
@@ -56,7 +56,11 @@ func translateExternalAuth(b *featureBuilder, c *ir.ExternalAuth) {
 	case c.SignInURL != "":
 		b.invalid("signInUrl", "requires subrequest")
 	default:
-		config := routeExtAuthz(c, u)
+		replacing, appended := b.divideResponseHeaders(c)
+		if len(appended) > 0 {
+			b.ID = ShortHash(b.ID, appended)
+		}
+		config := routeExtAuthz(c, u, replacing, appended)
 		config.FilterEnabledMetadata = b.skip.otherClients()
 		x := b.add(orderExternalAuth, config)
 		b.authBody = uint64(c.Body.Limit())
@@ -76,7 +80,7 @@ var retryHeaders = []*corev3.HeaderValue{
 	{Key: "x-envoy-max-retries", Value: "2"},
 }
 
-func routeExtAuthz(c *ir.ExternalAuth, u *url.URL) *authzv3.ExtAuthz {
+func routeExtAuthz(c *ir.ExternalAuth, u *url.URL, replacing, appended []string) *authzv3.ExtAuthz {
 	m := &authzv3.ExtAuthz{
 		TransportApiVersion: corev3.ApiVersion_V3,
 		FailureModeAllow:    c.FailOpen,
@@ -103,7 +107,7 @@ func routeExtAuthz(c *ir.ExternalAuth, u *url.URL) *authzv3.ExtAuthz {
 		m.Services = &authzv3.ExtAuthz_GrpcService{GrpcService: service}
 		return m
 	}
-	copied := build.ExactIgnoreCase(c.ResponseHeaders)
+	copied := build.ExactIgnoreCase(replacing)
 	if c.AllResponseHeaders {
 		regular := &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_SafeRegex{SafeRegex: &matcherv3.RegexMatcher{Regex: "[^:].*"}}}
 		copied = &matcherv3.ListStringMatcher{Patterns: []*matcherv3.StringMatcher{regular}}
@@ -112,7 +116,7 @@ func routeExtAuthz(c *ir.ExternalAuth, u *url.URL) *authzv3.ExtAuthz {
 		ServerUri:             serviceURI(&c.Service),
 		PathPrefix:            cmp.Or(c.PathPrefix, strings.TrimSuffix(u.EscapedPath(), "/")),
 		AuthorizationRequest:  &authzv3.AuthorizationRequest{HeadersToAdd: retryHeaders},
-		AuthorizationResponse: &authzv3.AuthorizationResponse{AllowedUpstreamHeaders: copied},
+		AuthorizationResponse: &authzv3.AuthorizationResponse{AllowedUpstreamHeaders: copied, AllowedUpstreamHeadersToAppend: build.ExactIgnoreCase(appended)},
 	}
 	if c.ForwardAuth {
 		service.AuthorizationRequest.HeadersToAdd = append(forwardAuthHeaders(c, u), retryHeaders...)

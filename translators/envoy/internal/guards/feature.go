@@ -158,6 +158,8 @@ type Environment struct {
 	Credentials map[string]*ir.Secret
 	// Identity has the guards that an authorization reads.
 	Identity Identity
+	// RepeatedHeaders is the result of that function for the route. Only an auth server and an authorization need it.
+	RepeatedHeaders []string
 	// Older is set for an Envoy before 1.40.
 	Older bool
 	// Submit passes a unit to the validator, and adds an error if Envoy has rejected it before.
