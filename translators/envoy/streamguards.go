@@ -2,6 +2,7 @@ package envoy
 
 import (
 	"net/netip"
+	"slices"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
@@ -19,9 +20,6 @@ var allAddresses = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.Must
 // forwarded the backend's greeting, such as an SSH banner. So the chain also matches only the allowed clients. Protobuf merges that
 // match with the one in chainHeader, and Envoy tries no chain of a wider server name for the other clients.
 func guardStream(out *listenerv3.FilterChain, features []*ir.Feature, f *checks.Errors) {
-	if len(features) == 0 {
-		return
-	}
 	var rejected []netip.Prefix
 	for _, x := range features {
 		_, config := x.Config()
@@ -30,12 +28,19 @@ func guardStream(out *listenerv3.FilterChain, features []*ir.Feature, f *checks.
 			f.Add(checks.CodeValue, "filters", "a feature of a TCP chain must be a list of address ranges")
 			continue
 		}
-		filter := f.Pack("filters", &networkrbacv3.RBAC{StatPrefix: "addresses", Rules: guards.AddressRules(rules, f).Rules})
+		if x.KeepsConnections {
+			out.Filters = append(out.Filters, denyListFilter(x))
+			continue
+		}
+		filter := f.Pack("filters", streamRules(rules, f))
 		out.Filters = append(out.Filters, &listenerv3.Filter{Name: guards.AddressFilter, ConfigType: &listenerv3.Filter_TypedConfig{TypedConfig: filter}})
 		rejected = append(rejected, prefixesOf(rules.Deny)...)
 		if len(rules.Allow) > 0 {
 			rejected = append(rejected, subtractRanges(allAddresses, prefixesOf(rules.Allow))...)
 		}
+	}
+	if !slices.ContainsFunc(features, isInChain) {
+		return
 	}
 	allowed := subtractRanges(allAddresses, rejected)
 	if len(allowed) == 0 {
@@ -48,11 +53,18 @@ func guardStream(out *listenerv3.FilterChain, features []*ir.Feature, f *checks.
 	out.FilterChainMatch = match
 }
 
+func streamRules(rules *ir.AddressRules, f *checks.Errors) *networkrbacv3.RBAC {
+	return &networkrbacv3.RBAC{StatPrefix: "addresses", Rules: guards.AddressRules(rules, f).Rules}
+}
+
+// isInChain reports whether the ranges of an IP list are part of its filter chain. denylists.go delivers the other lists.
+func isInChain(list *ir.Feature) bool { return list == nil || !list.KeepsConnections }
+
 // needsSourceMatch reports whether a chain depends on the match from guardStream, which a filter_chain_matcher would override.
 // With TLS passthrough, the RBAC filter is enough, because the client sends first.
 func needsSourceMatch(parts chainParts) bool {
 	c := parts.body.src
-	if c == nil || c.TCP == nil || len(c.TCP.Features) == 0 {
+	if c == nil || c.TCP == nil || !slices.ContainsFunc(c.TCP.Features, isInChain) {
 		return false
 	}
 	return c.TLS != nil || c.Match.Transport != "tls"

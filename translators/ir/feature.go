@@ -38,6 +38,8 @@ type Feature struct {
 	OptionalFor string `json:"-"`
 	// AddedBy names the translator that has added or last edited this custom filter in the phase attach.
 	AddedBy string `json:"-"`
+	// KeepsConnections marks a Gateway's ipDeny on a TCP chain. Its ranges are not part of the chain, so an edit drains nothing.
+	KeepsConnections bool `json:"-"`
 }
 
 // FeatureConfig is implemented by each configuration field of Feature.

@@ -1,4 +1,4 @@
-# The ipDeny of a whole Gateway does not cover its TCP routes. Each route gets a warning, unless it has an allow list or a list of that policy.
+# The ipDeny of a whole Gateway covers its TCP routes through ECDS, in addition to their own lists. A route that the policy also names has it in its chain.
 {apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {name: chancery}, spec: {controllerName: chancery.dev/gateway-controller}}
 ---
 apiVersion: gateway.networking.k8s.io/v1

@@ -20,7 +20,7 @@ func (d Drain) Place() string {
 }
 
 // Drains predicts which connections Envoy drains, as measured with Envoy 1.40:
-//   - Changes to routes, endpoints, clusters and secrets, and new filter chains, drain nothing.
+//   - Changes to routes, endpoints, clusters, secrets and a Gateway's ipDeny, and new filter chains, drain nothing.
 //   - A changed, renamed or removed filter chain drains its own connections. Equal HTTPS chains are one Envoy chain, which
 //     stays while any of them does.
 //   - If a server name moves from such a chain to another, its connections close after a 421. An older Envoy drains the chain.
@@ -63,12 +63,31 @@ func Drains(a, b *ir.Program) (out []Drain) {
 				}
 			case n == nil:
 				out = append(out, Drain{before.Name, c.Name, "the filter chain is removed"})
-			case ComparableJSON(c) != ComparableJSON(n):
+			case chainContent(c) != chainContent(n):
 				out = append(out, Drain{before.Name, c.Name, "the filter chain changes"})
 			}
 		}
 	}
 	return out
+}
+
+// chainContent describes a filter chain. Of a list that keeps connections, Envoy's chain has only the name of the policy.
+func chainContent(c *ir.FilterChain) string {
+	if c.TCP == nil {
+		return ComparableJSON(c)
+	}
+	var lists []any
+	for _, f := range c.TCP.Features {
+		if f.KeepsConnections {
+			lists = append(lists, f.Origins[0].String())
+		} else {
+			lists = append(lists, f)
+		}
+	}
+	rest := *c
+	rest.TCP = new(*c.TCP)
+	rest.TCP.Features = nil
+	return ComparableJSON([]any{&rest, lists})
 }
 
 // DrainsWithPatches adds the listeners and filter chains whose patches differ.

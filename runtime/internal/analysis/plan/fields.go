@@ -302,7 +302,7 @@ var notWalked = map[string]string{
 	"Cluster":            "Name StatName Host Port EndpointSet Service Namespace HTTP2 HTTPVersion CircuitBreakers ClusterIP DNSName ForwardAuth SecretHeaders TrafficDefaults Origins Sources",
 	"CircuitBreaker":     "Priority",
 	"RateLimitAction":    "Kind",
-	"Feature":            "Origins At SkipFrom AwaitedLists OptionalFor AddedBy",
+	"Feature":            "Origins At SkipFrom AwaitedLists OptionalFor AddedBy KeepsConnections",
 	"Service":            "Cluster",
 	"ExternalAuth":       "Service",
 	"AuthorizationRule":  "Headers",

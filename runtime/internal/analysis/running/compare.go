@@ -124,7 +124,7 @@ func (c *comparer) drains(a, b *listener) bool {
 	isKept := map[*chain]bool{}
 	for _, old := range a.chains {
 		isSame := func(next *chain) bool {
-			return old.tableName == next.tableName && c.equal(old.match, next.match, true) && c.equal(old.body, next.body, true)
+			return old.tableName == next.tableName && c.equal(old.match, next.match, true) && c.equal(old.drainingBody, next.drainingBody, true)
 		}
 		if !isKept[old] && !slices.ContainsFunc(byName[old.name], isSame) {
 			return true

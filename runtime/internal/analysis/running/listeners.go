@@ -14,6 +14,8 @@ const (
 	httpManager = "envoy.filters.network.http_connection_manager"
 	// routeResponses is the filter for error pages. Its content only depends on whether any route has pages, and on the delivery.
 	routeResponses = ir.FilterCustomResponse + ".route"
+	// denyListPrefix starts the name of the filter for a Gateway's ipDeny on a TCP chain.
+	denyListPrefix = "chancery.ip_deny/"
 )
 
 type listener struct {
@@ -31,6 +33,8 @@ type chain struct {
 	name, tableName string
 	match           object
 	body            object
+	// drainingBody is body without the content of a TCP chain's ECDS resources, which change without a drain.
+	drainingBody object
 	// table is nil for a TCP chain.
 	table *table
 }
@@ -132,8 +136,15 @@ func (c *Config) newChain(value object) *chain {
 		filters = append(filters, filter)
 	}
 	out.body["filters"] = filters
+	out.drainingBody = out.body
+	if slices.ContainsFunc(listAt(value, "filters"), isDenyList) {
+		out.drainingBody = without(out.body)
+		out.drainingBody["filters"] = value["filters"]
+	}
 	return out
 }
+
+func isDenyList(filter any) bool { return strings.HasPrefix(textAt(filter, "name"), denyListPrefix) }
 
 // withDiscoveredConfig returns a copy of a filter that has the content of its ECDS resource, if it has one.
 func (c *Config) withDiscoveredConfig(filter object) object {

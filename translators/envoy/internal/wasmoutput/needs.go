@@ -182,6 +182,10 @@ func (n *Needs) message(m proto.Message) {
 				n.filters = append(n.filters, setting{x.Name, strings.TrimPrefix(url, wire.TypePrefix)})
 			}
 		}
+	case *listenerv3.Filter:
+		if m.GetConfigDiscovery() != nil {
+			n.refer(ir.TypeExtension, "extension configuration", m.Name)
+		}
 	case *compositev3.DynamicConfig:
 		n.refer(ir.TypeExtension, "extension configuration", m.Name)
 	case *tlsv3.SdsSecretConfig:

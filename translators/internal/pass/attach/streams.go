@@ -12,9 +12,9 @@ import (
 )
 
 var codeOpenStream = snapshot.Notice.Code("CH-ATTACH-015", "A Gateway's guards do not cover a TCP, TLS or UDP route",
-	"A RoutePolicy on a whole Gateway or ListenerSet applies only its ipAllow to TCP and TLS listeners, and nothing to UDP listeners. "+
-		"The named route accepts clients without the other guards. ipDeny is left out, because each edit of the list would end all connections.",
-	"Target the TCP or TLS route, or its listener, with ipAllow or ipDeny. If the route is public, name the HTTP listeners in sectionName.")
+	"A RoutePolicy on a whole Gateway or ListenerSet applies only its ipAllow and ipDeny to TCP and TLS listeners, and nothing to UDP listeners. "+
+		"The named route accepts clients without the other guards.",
+	"Target the TCP or TLS route, or its listener, with ipAllow. If the route is public, name the HTTP listeners in sectionName.")
 
 // guardStreams adds the policies' IP lists and settings to the TCP chains of a listener, and records the chains whose guards cannot be applied.
 func (p *pass) guardStreams(l *ir.Listener) *ir.Listener {
@@ -39,8 +39,8 @@ func (p *pass) listenerLayers(c *ir.FilterChain) []layer {
 	return slices.Clip(p.appendLayers(nil, c.Origins[0], c.TCP.Listener, levelListener))
 }
 
-// gatewayAllowLists returns the ipAllow of each policy on the whole Gateway or ListenerSet of a TCP chain, without its other fields.
-func (p *pass) gatewayAllowLists(port *ir.Listener, c *ir.FilterChain) (layers []layer) {
+// gatewayLists returns the IP lists of each policy on the whole Gateway or ListenerSet of a TCP chain, without its other fields.
+func (p *pass) gatewayLists(port *ir.Listener, c *ir.FilterChain) (layers []layer) {
 	if c.TCP.Listener == "" || port.UDP {
 		return nil
 	}
@@ -53,15 +53,23 @@ func (p *pass) gatewayAllowLists(port *ir.Listener, c *ir.FilterChain) (layers [
 		if !l.Origin.Withheld {
 			guards = append(guards, l.Unapplied...)
 		}
-		lists := slices.DeleteFunc(guards, func(g ir.PolicyGuard) bool { return g.Name != "ipAllow" })
-		l.RoutePolicy = &ir.RoutePolicy{Origin: l.Origin, Guards: lists, Skip: l.Skip}
+		lists := slices.DeleteFunc(guards, func(g ir.PolicyGuard) bool { return !isAddressList(g) })
+		for i, g := range lists {
+			if g.Name == "ipDeny" { // A program can edit a blocklist every minute.
+				lists[i].Feature = new(*g.Feature)
+				lists[i].Feature.KeepsConnections = true
+			}
+		}
+		l.RoutePolicy = &ir.RoutePolicy{Origin: l.Origin, Guards: lists, Skip: l.Skip, Namespaces: l.Namespaces, Platform: l.Platform}
 		l.Closed = len(lists) == 0 || l.HasUnusableGuard() // An error in another guard does not affect these connections.
 		layers = append(layers, l)
 	}
 	return layers
 }
 
-// coversStreams reports whether a policy has an ipAllow, also if it is rejected and has no guards left. The translation of another
+func isAddressList(g ir.PolicyGuard) bool { return g.Name == "ipAllow" || g.Name == "ipDeny" }
+
+// coversStreams reports whether a policy has an IP list, also if it is rejected and has no guards left. The translation of another
 // gateway's policy names the TCP listeners itself.
 func coversStreams(l layer) bool {
 	if api.IsForeignPolicy(l.Origin.Root().GroupKind()) {
@@ -72,11 +80,11 @@ func coversStreams(l layer) bool {
 		return false
 	}
 	namedLists, _ := api.AllowListsOf(l.Origin)
-	return spec.IPAllow != nil || namedLists != ""
+	return spec.IPAllow != nil || spec.IPDeny != nil || namedLists != ""
 }
 
 func (p *pass) guardStream(l *ir.Listener, c *ir.FilterChain) *ir.FilterChain {
-	inherited := slices.Concat(p.parentAnnotations(c), p.gatewayAllowLists(l, c), p.listenerLayers(c))
+	inherited := slices.Concat(p.parentAnnotations(c), p.gatewayLists(l, c), p.listenerLayers(c))
 	var lists []*ir.Feature
 	// Weighted TCPMappings share a chain, and a client can reconnect until it reaches any of them.
 	for _, route := range c.RouteOrigins(l) {
@@ -124,13 +132,24 @@ func (p *pass) addressLists(route snapshot.Ref, inherited []layer, udp bool) (li
 			case targets.ClosesStream(g, udp):
 				p.reportStream(route, l, snapshot.Error, targets.UnusableStreamGuard)
 				return nil, false
-			case g.Feature.ControlsAccess() && !slices.Contains(lists, g.Feature):
-				lists = append(lists, g.Feature)
+			case g.Feature.ControlsAccess():
+				lists = withList(lists, g.Feature)
 			}
 		}
 	}
 	p.result.Diagnostics = append(p.result.Diagnostics, a.diagnostics...)
 	return lists, true
+}
+
+// withList adds a list, or replaces its copy from a wider target. If a Gateway's policy also names the route or its listener, its
+// ipDeny is thus part of the chain, and hides the backend's greeting too.
+func withList(lists []*ir.Feature, list *ir.Feature) []*ir.Feature {
+	i := slices.IndexFunc(lists, func(f *ir.Feature) bool { return f.Addresses == list.Addresses })
+	if i < 0 {
+		return append(lists, list)
+	}
+	lists[i] = list
+	return lists
 }
 
 // reportStream reports the effect of a policy that refers to a route or its listener. The targets package reports the other bindings.
@@ -147,7 +166,7 @@ func (p *pass) reportStream(route snapshot.Ref, l layer, severity snapshot.Sever
 }
 
 // reportOpenStream warns about each policy of the whole Gateway or ListenerSet with a guard that the route lacks, unless the route or
-// its listener has an allow list or a list of that policy.
+// its listener has an allow list, or that policy targets them too.
 func (p *pass) reportOpenStream(c *ir.FilterChain, route snapshot.Ref, lists []*ir.Feature, udp bool) {
 	if c.TCP.Listener == "" {
 		return
@@ -156,25 +175,25 @@ func (p *pass) reportOpenStream(c *ir.FilterChain, route snapshot.Ref, lists []*
 	isInherited := func(f *ir.Feature) bool {
 		return slices.ContainsFunc(layers, func(l layer) bool { return slices.Contains(f.Origins, l.Origin.Ref) })
 	}
-	isOtherGuard := func(g ir.PolicyGuard) bool { return g.Name != "ipAllow" && g.Feature.ControlsAccess() }
+	isOtherGuard := func(g ir.PolicyGuard) bool { return !isAddressList(g) && g.Feature.ControlsAccess() }
 	for _, l := range layers {
 		covers := func(f *ir.Feature) bool {
 			if len(f.Addresses.Allow) > 0 {
 				return !isInherited(f)
 			}
-			return slices.Contains(f.Origins, l.Origin.Ref)
+			return slices.Contains(f.Origins, l.Origin.Ref) && !f.KeepsConnections
 		}
 		if isForeign(l.RoutePolicy) || l.isAnnotation() || !targets.LimitsAccess(l.RoutePolicy) {
 			continue
 		}
-		hasOnlyAllowList := !udp && coversStreams(l) && !slices.ContainsFunc(l.Guards, isOtherGuard)
-		if hasOnlyAllowList || slices.ContainsFunc(lists, covers) {
+		hasOnlyLists := !udp && coversStreams(l) && !slices.ContainsFunc(l.Guards, isOtherGuard)
+		if hasOnlyLists || slices.ContainsFunc(lists, covers) {
 			continue
 		}
 		if p.isClosedByForeignPolicy(c, route) {
 			return
 		}
-		message := fmt.Sprintf("only ipAllow covers TCP and TLS listeners, and no guard covers UDP, so %s lacks guards on listener %q of %s", route, c.TCP.Listener, c.Origins[0])
+		message := fmt.Sprintf("only ipAllow and ipDeny cover TCP and TLS listeners, and no guard covers UDP, so %s lacks guards on listener %q of %s", route, c.TCP.Listener, c.Origins[0])
 		p.result.Diagnostics = append(p.result.Diagnostics, l.Origin.About(snapshot.Warning, codeOpenStream, "spec.targetRefs", message, codeOpenStream.Cure))
 	}
 }
