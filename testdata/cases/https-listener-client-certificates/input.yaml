@@ -22,3 +22,7 @@ spec:
 {apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: named, namespace: shop}, spec: {parentRefs: [{name: edge, sectionName: http}, {name: edge, sectionName: https}], hostnames: [named.test], rules: [{backendRefs: [{name: web, port: 80}]}]}}
 ---
 {apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: upgrade, namespace: shop}, spec: {parentRefs: [{name: edge}], hostnames: [upgrade.test], rules: [{filters: [{type: RequestRedirect, requestRedirect: {scheme: https, hostname: app.test, statusCode: 301}}]}]}}
+---
+{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: admin, namespace: shop, annotations: {chancery.dev/route-policies: office}}, spec: {parentRefs: [{name: edge}], hostnames: [app.test], rules: [{matches: [{path: {value: /admin}}], backendRefs: [{name: web, port: 80}]}]}}
+---
+{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: office, namespace: shop}, spec: {ipAllow: [192.0.2.0/24]}}

@@ -55,7 +55,7 @@ var (
 			"If sectionName is not the name of a port, the policy does not apply. If it is the number of a port, that port receives no requests "+
 			"unless another policy covers it.",
 		"Correct the reported field.")
-	codeUnverifiedBackend = snapshot.Notice.Code("CH-GATEWAY-052", "A backend's certificate is not verified",
+	codeUnverifiedBackend = snapshot.Notice.Code("CH-GATEWAY-053", "A backend's certificate is not verified",
 		"The Service's port has appProtocol https and no BackendTLSPolicy. Envoy connects with TLS, and accepts any certificate unless a "+
 			"RoutePolicy sets backend.tls.",
 		"Create a BackendTLSPolicy for the Service. If the port serves clear text, correct its appProtocol.")

@@ -244,15 +244,18 @@ func (x *clearHost) redirect(r *ir.Route, port uint32, sparesClaims bool, condit
 		return []*ir.Route{out}
 	}
 	out.Match.Headers = slices.Concat(r.Match.Headers, conditions, []ir.ValueMatch{notHTTPS})
+	// Proxies also send "wss" or "HTTPS", and a second proxy can append its own value.
+	noClaim := ir.ValueMatch{Name: notHTTPS.Name, Kind: ir.ValueRegex, Value: `(?i)(?:https|wss)(?: *,.*)?`, Invert: true}
 	if !x.port.overwritesProto {
+		out.Match.Headers = append(out.Match.Headers, noClaim)
 		return []*ir.Route{out}
 	}
 	// In Envoy, an inverted comparison does not match a request that lacks the header.
 	withoutClaim, withOtherClaim := *out, *out
 	isAbsent := ir.ValueMatch{Name: ir.ClaimedProtoHeader, Kind: ir.ValuePresent, Invert: true}
 	withoutClaim.Match.Headers = append(slices.Clip(out.Match.Headers), isAbsent)
-	notHTTPS.Name = ir.ClaimedProtoHeader
-	withOtherClaim.Match.Headers = append(slices.Clip(out.Match.Headers), notHTTPS)
+	noClaim.Name = ir.ClaimedProtoHeader
+	withOtherClaim.Match.Headers = append(slices.Clip(out.Match.Headers), noClaim)
 	return []*ir.Route{&withoutClaim, &withOtherClaim}
 }
 
