@@ -87,7 +87,7 @@ func indirectCause(change plan.Change, added snapshot.Ref) string {
 		return "the added object refers to a Secret or ConfigMap"
 	case strings.HasPrefix(change.Field, "response.") && source.Object.Kind == "RoutePolicy":
 		return "the named policy has become invalid, and closes the route"
-	case is("RoutePolicy", "backendRefs", "TCPRoute"):
+	case is("RoutePolicy", "backendRefs", "TCPRoute"), is("RoutePolicy", "ipDeny", "RoutePolicy"):
 		return "the policy opens a closed stream route"
 	case is("RoutePolicy", "reservedHeaders", "RoutePolicy"), is("RoutePolicy", "requestHeaders.remove", "RoutePolicy"):
 		return "the route removes a header of the inherited policy"
