@@ -62,7 +62,7 @@ func TestClearTextIsRedirectedAsPredicted(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 308))
 	var tests []routetest.Test
 	for i := range 150 {
-		to, claim := pickOne(random, targets...), pickOne(random, "", "", "http", "https")
+		to, claim := pickOne(random, targets...), pickOne(random, "", "", "http", "https", "wss", "HTTPS", "https, https")
 		path := to.path + pickOne(random, "", "?q=1")
 		request := routetest.Request{URL: fmt.Sprint("http://127.0.0.1:", to.port, path), Headers: map[string]string{"host": to.host}}
 		var headers []string
@@ -71,7 +71,7 @@ func TestClearTextIsRedirectedAsPredicted(t *testing.T) {
 			headers = []string{"x-forwarded-proto", claim}
 		}
 		status, location := to.status, ""
-		if to.origin != "" && claim != "https" {
+		if to.origin != "" && (claim == "" || claim == "http") {
 			status, location = http.StatusPermanentRedirect, to.origin+path
 		}
 		a, err := sendRequest(t, "GET", request.URL, to.host, nil, headers...)

@@ -288,6 +288,7 @@ func TestTrustedProxiesOnEnvoy(t *testing.T) {
 			{"named.test", ports[2], 0, xff + ": " + office, 403},
 			{"direct.test", ports[3], 0, "X-Real-IP: " + outside + "\r\n" + xff + ": " + outside, 200},
 			{"direct.test", ports[3], 0, "X-Forwarded-Proto: https", 403},
+			{"direct.test", ports[3], 0, "X-Forwarded-Proto: wss", 403},
 			{"tls.test", ports[4], tls.VersionTLS13, xff + ": " + outside, 200},
 		} {
 			testenv.Eventually(t, fmt.Sprintf("%+v", c), func() bool { return rawStatus(c.port, "", c.version, c.host, c.header+"\r\n") == c.want })
