@@ -70,6 +70,7 @@ func TestWebhookFailsClosedOnlyForTheEditsOfTeams(t *testing.T) {
 			t.Errorf("%s: %s", manifest, got)
 		}
 	}
+	expectOnlyRemovingPoliciesWait(t, client)
 	const withoutFinalizer = `{"metadata": {"finalizers": ["example.com/a"]`
 	testenv.Equal(t, "a finalizer's removal before the deletion is stored", isStored(withoutFinalizer+`}}`), false)
 	if err := client.Of(kept).Delete(t.Context(), "kept", metav1.DeleteOptions{}); err != nil {
@@ -100,6 +101,42 @@ func TestWebhookFailsClosedOnlyForTheEditsOfTeams(t *testing.T) {
 	} {
 		if !strings.Contains(string(metrics), series) {
 			t.Errorf("the API server has no series %s", series)
+		}
+	}
+}
+
+// expectOnlyRemovingPoliciesWait needs an unreachable webhook, and the platform namespace "security".
+func expectOnlyRemovingPoliciesWait(t *testing.T, client *kubetest.Client) {
+	const policy = `{apiVersion: chancery.dev/v1alpha1, kind: Policy, metadata: {name: %s, namespace: security, annotations: {%s}},
+		spec: {library: timeouts_bounded, %s}}`
+	const confirm = "chancery.dev/confirm-withdrawal: "
+	client.Apply(fmt.Sprintf(policy, "old", confirm+"'a,b'", "priority: 1"))
+	for _, c := range []struct {
+		name, annotations, spec string
+		waits                   bool
+	}{
+		{"new", "", "", true},
+		{"new", confirm + "''", "onDeny: keepLastGood", true},
+		{"new", confirm + "a", "", false},
+		{"new", "", "onDeny: report", false},
+		{"new", "", "enforcement: warn", false},
+		{"old", "", "priority: 1", false},
+		{"old", confirm + "'a,b'", "priority: 2", true},
+		{"old", confirm + "b", "priority: 2", true},
+		{"old", "", "priority: 2", true},
+		{"old", confirm + "'a,b, c'", "priority: 2", false},
+	} {
+		o := kubetest.Objects(t, fmt.Appendf(nil, policy, c.name, c.annotations, c.spec))[0]
+		dryRun := []string{metav1.DryRunAll}
+		stored, err := client.Of(o).Get(t.Context(), c.name, metav1.GetOptions{})
+		if err == nil {
+			o.SetResourceVersion(stored.GetResourceVersion())
+			_, err = client.Of(o).Update(t.Context(), o, metav1.UpdateOptions{DryRun: dryRun})
+		} else {
+			_, err = client.Of(o).Create(t.Context(), o, metav1.CreateOptions{DryRun: dryRun})
+		}
+		if (err != nil) != c.waits || c.waits && !strings.Contains(err.Error(), "failed calling webhook") {
+			t.Errorf("%+v: %v", c, err)
 		}
 	}
 }

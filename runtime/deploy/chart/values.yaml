@@ -520,7 +520,7 @@ admissionWebhook:
   # Run the webhook on port 9443, and register it with the API server.
   create: true
   # While the webhook is unreachable, Ignore stores objects without a review. Fail rejects creations and updates outside the
-  # platform's namespaces and kube-system. See docs/reference/admission-webhook.md.
+  # platform's namespaces and kube-system, and a Policy that can remove routes. See docs/reference/admission-webhook.md.
   failurePolicy: Ignore
 
 # Chancery's own CRDs, in the group chancery.dev. Uninstalling keeps them and their objects. CRDs that were applied by hand or

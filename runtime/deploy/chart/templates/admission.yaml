@@ -1,13 +1,27 @@
 {{- if .Values.admissionWebhook.create }}
-{{- /* With scope.singleNamespace, the webhook reviews only a namespace of the platform. */}}
-{{- $failsClosed := and (eq (default "" .Values.admissionWebhook.failurePolicy) "Fail") (not .Values.scope.singleNamespace) }}
-{{- $exempt := list }}
-{{- if $failsClosed }}
-{{- $platform := fromJsonArray (include "chancery.platformNamespaces" (list . "admissionWebhook.failurePolicy")) }}
-{{- $exempt = concat $platform (list (include "chancery.namespace" .) "kube-system") | uniq }}
-{{- end }}
 {{- /* AKS adds its own terms to a namespaceSelector, and Helm 4 then reports a conflict. So conditions select the namespaces. */}}
-{{- $isExempt := printf "!has(request.namespace) || request.namespace in %s" (toJson $exempt) }}
+{{- /* Each entry is a condition under which an edit waits for an unreachable webhook. */}}
+{{- $waiting := list }}
+{{- if eq (default "" .Values.admissionWebhook.failurePolicy) "Fail" }}
+{{- $platform := fromJsonArray (include "chancery.platformNamespaces" (list . "admissionWebhook.failurePolicy")) }}
+{{- /* With scope.singleNamespace, the webhook reviews only a namespace of the platform. */}}
+{{- if not .Values.scope.singleNamespace }}
+{{- $exempt := concat $platform (list (include "chancery.namespace" .) "kube-system") | uniq }}
+{{- $waiting = append $waiting (printf "!(request.namespace in %s)" (toJson $exempt)) }}
+{{- end }}
+{{- /* Only the webhook checks a Policy against the limit. Flux dry-runs unchanged objects, and an old confirmation stays in Git. */}}
+{{- if not (kindIs "invalid" .Values.maxWithdrawnPercent) }}
+{{- $ids := "metadata.?annotations[?'chancery.dev/confirm-withdrawal'].orValue('').replace(',', ' ').split(' ')" }}
+{{- $waiting = append $waiting (join " && " (list
+  (printf "request.namespace in %s" (toJson $platform))
+  "request.kind.group == 'chancery.dev' && request.kind.kind == 'Policy'"
+  "object.?spec.?enforcement.orValue('') in ['', 'deny'] && object.?spec.?onDeny.orValue('') != 'report'"
+  "(oldObject == null || object.?spec != oldObject.?spec)"
+  (printf "object.%s.all(id, id == '' || oldObject != null && id in oldObject.%s)" $ids $ids))) }}
+{{- end }}
+{{- end }}
+{{- $failsClosed := not (empty $waiting) }}
+{{- $waits := printf "request.operation != 'DELETE' && has(request.namespace) && (%s)" (join " || " $waiting) }}
 {{- $watched := default (include "chancery.namespace" .) .Values.namespace.name }}
 {{- $isWatched := printf "!has(request.namespace) || request.namespace == %q" $watched }}
 apiVersion: v1
@@ -34,15 +48,16 @@ webhooks:
   timeoutSeconds: 5
   clientConfig:
     service: {name: chancery-webhook, namespace: {{ include "chancery.namespace" . }}}
-  {{- if .Values.scope.singleNamespace }}
+  {{- if or .Values.scope.singleNamespace $failsClosed }}
   matchConditions:
+  {{- end }}
+  {{- if .Values.scope.singleNamespace }}
   - {name: in-the-watched-namespace, expression: {{ quote $isWatched }}}
   {{- end }}
   {{- if $failsClosed }}
   # The second webhook reviews the other requests.
-  matchConditions:
-  - name: not-an-edit-by-a-team
-    expression: {{ printf "request.operation == 'DELETE' || %s" $isExempt | quote }}
+  - name: not-an-edit-that-waits
+    expression: {{ printf "!(%s)" $waits | quote }}
   {{- end }}
   rules:
   {{- include "chancery.reviewedResources" . | trim | nindent 2 }}
@@ -57,8 +72,8 @@ webhooks:
   clientConfig:
     service: {name: chancery-webhook, namespace: {{ include "chancery.namespace" . }}}
   matchConditions:
-  - name: an-edit-by-a-team
-    expression: {{ printf "!(%s)" $isExempt | quote }}
+  - name: an-edit-that-waits
+    expression: {{ quote $waits }}
   # An object with a finalizer is still served, so its other edits must wait. The generation covers the spec.
   - name: not-only-a-removal-of-finalizers
     expression: >-
