@@ -88,6 +88,9 @@ func (a *Admitter) TenantOwner(namespace string) string {
 	return ""
 }
 
+// Tenancy returns the Tenants of the last Admit, or nil. It is safe for concurrent use.
+func (a *Admitter) Tenancy() *api.Tenancy { return a.tenants.Load() }
+
 func (a *Admitter) tenantOf(namespace string) *api.Tenant {
 	if a == nil {
 		return nil

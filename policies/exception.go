@@ -61,6 +61,7 @@ func (ps *policyState) waive(d *snapshot.Diagnostic, p *engine.Policy, e *object
 		return false
 	}
 	d.Severity, d.Code = snapshot.Info, engine.CodeWaived
+	d.Related = x.Object.Ref
 	d.Help = fmt.Sprintf("waived until %s by %s for %s: %s", x.Spec.Expires, x.Object.Ref, x.Spec.Owner, x.Spec.Reason)
 	// The object's team often cannot read the exception. A command keeps the note, so that the date does not change its exit code.
 	if ps.inCluster() && expiresSoon(x, now) {

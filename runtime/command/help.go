@@ -181,8 +181,8 @@ var listedSettings = map[string]string{
 // unlistedSettings are the settings that a control plane does not read. Its help lists all others.
 var unlistedSettings = map[string]string{
 	"entrypoint": "pool",
-	"serve": `apiext-address apiext-service config-dir fleet-service pool publish-addresses publish-service snapshot-address
-		snapshot-external-address webhook-address webhook-configuration`,
+	"serve": `apiext-address apiext-service audit-record config-dir fleet-service pool publish-addresses publish-service
+		snapshot-address snapshot-external-address webhook-address webhook-configuration`,
 }
 
 // listsSetting reports whether the help of a command has a setting.

@@ -10,6 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/server"
 	"github.com/chancery-gateway/chancery/runtime/deploy"
 	"github.com/chancery-gateway/chancery/runtime/internal/dev/docgen"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/auditlog"
 	"github.com/chancery-gateway/chancery/runtime/internal/server/brake"
 	"github.com/chancery-gateway/chancery/runtime/internal/server/gateway"
 	"github.com/chancery-gateway/chancery/runtime/internal/server/metrics"
@@ -38,7 +39,7 @@ func TestReferencePages(t *testing.T) {
 	values, valuesErr := os.ReadFile("../deploy/chart/values.yaml")
 	chart, chartErr := docgen.ChartValues(string(values))
 	metricsPage, metricsErr := docgen.Metrics(gatewayMetrics().Describe, new(server.PolicyMetrics).Describe, webhook.NewMeasures(nil).Describe, wasm.Metrics{}.Describe,
-		new(brake.Brake).Describe)
+		new(brake.Brake).Describe, auditlog.New(nil, "").Dropped.Describe)
 	schema, schemaErr := os.ReadFile("../../translators/ir/schema.json")
 	irPage, irErr := docgen.IR(schema)
 	rego, regoErr := docgen.Rego()

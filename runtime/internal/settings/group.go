@@ -22,7 +22,7 @@ var subjects = []struct{ title, prefixes string }{
 	{"Client limits", "max- request- tls- envoy-max- keep-stalled-"},
 	{"Validation and xDS", "validator require-validator reconfig- fast- ads- fleet- control-plane-"},
 	{"Kubernetes", "single- certs- cluster-domain label- field- update-status publish- webhook- config-dir"},
-	{"Health, metrics and logs", "health- log- statsd dogstatsd"},
+	{"Health, metrics and logs", "audit- health- log- statsd dogstatsd"},
 	{"Only for Emissary's resources and tools", "accept-snapshots apiext- cluster-id disable-strict- emissary- snapshot-"},
 }
 

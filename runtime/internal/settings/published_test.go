@@ -41,7 +41,8 @@ var localNames = map[string]string{
 		statsd dogstatsd statsd-host statsd-port statsd-flush-interval statsd-entity-id`,
 	"changes only the control plane's process": `webhook-address webhook-configuration apiext-address apiext-service validator
 		require-validator shutdown-delay shutdown-grace ads-address fleet-address fleet-service control-plane-only reconfig-max-delay
-		fast-reconfigure snapshot-address snapshot-external-address accept-snapshots cluster-id log-level log-format max-withdrawn-percent`,
+		fast-reconfigure snapshot-address snapshot-external-address accept-snapshots cluster-id log-level log-format max-withdrawn-percent
+		audit-record`,
 	"changes only the objects that the control plane writes":                          `publish-service publish-addresses gateway-service-annotations`,
 	"changes only the backend of the probe routes, and can be the address of one pod": `health-address health-family`,
 }

@@ -170,6 +170,8 @@ type Settings struct {
 	RouteMetrics bool
 	// DeferBackendStats makes Envoy create the traffic statistics of a backend with its first request.
 	DeferBackendStats bool
+	// AuditRecord makes a gateway in a cluster write its audit record.
+	AuditRecord bool
 	// IncrementalListeners makes the Envoy that this process starts ask for each HTTPS chain's connection manager separately.
 	IncrementalListeners bool
 	// SharedRouteConfigs is the number of route configurations that the certificates of a listener share; 0 for one each.

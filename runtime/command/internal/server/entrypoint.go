@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"os"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
@@ -12,6 +13,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/setup"
 	"github.com/chancery-gateway/chancery/runtime/internal/load"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/auditlog"
 	"github.com/chancery-gateway/chancery/runtime/internal/server/gateway"
 	state "github.com/chancery-gateway/chancery/runtime/internal/server/status"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -67,6 +69,7 @@ func (srv *process) entrypoint(ctx context.Context, ready func(gateway.Addresses
 	g := gateway.Options{
 		Source: source, ClusterStale: source.Stale, ClusterBehind: source.Behind, Snapshots: true, StateDir: o.StateDir, Log: log, Ready: ready,
 	}
+	var election auditlog.Election
 	if s.UpdateStatus {
 		options := state.Options{Config: config, ID: s.AmbassadorID, Namespace: setup.OwnNamespace(s), Log: log,
 			PublishService: s.PublishService, PublishAddresses: load.List(s.PublishAddresses), Knative: s.Knative, ClusterDomain: s.ClusterDomain,
@@ -88,6 +91,7 @@ func (srv *process) entrypoint(ctx context.Context, ready func(gateway.Addresses
 		if err != nil {
 			return cli.Failure("statuses: %w", err)
 		}
+		election = writer
 		source.OnStatusChange(writer.StatusChanged)
 		g.Observe = func(o gateway.Observation) {
 			writer.Observe(state.Observation{Snapshot: o.Result.Snapshot, Findings: o.Findings, Statuses: o.Result.Statuses, Answered: o.Answered, Program: o.Result.Program,
@@ -104,6 +108,14 @@ func (srv *process) entrypoint(ctx context.Context, ready func(gateway.Addresses
 				log.Error("status writer failed", "error", err)
 			}
 		}()
+	}
+	if s.AuditRecord {
+		pod, _ := os.Hostname() // "" if unknown
+		srv.audit = auditlog.New(srv.Err, pod)
+		g.Recorder = srv.audit
+		g.Collectors = append(g.Collectors, srv.audit.Dropped)
+		stop := srv.audit.Start(election, log)
+		defer stop()
 	}
 	if err := srv.joinReplicas(ctx, config, &g); err != nil {
 		return err

@@ -14,6 +14,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/modules"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/auditlog"
 	"github.com/chancery-gateway/chancery/runtime/internal/server/brake"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
@@ -41,7 +42,9 @@ type process struct {
 	coverage *coverage.Live
 	// decisions is the policy decision log; nil if it is disabled.
 	decisions *decision.Log
-	modules   *modules.Modules
+	// audit is nil outside a cluster, and without --audit-record.
+	audit   *auditlog.Log
+	modules *modules.Modules
 	// In a cluster, fallbacks are shared with the other replicas.
 	fallbacks *evaluate.Shared
 	secrets   *secretMentions

@@ -34,6 +34,7 @@ func (srv *process) startAdmissionWebhook(ctx context.Context, config *rest.Conf
 	}
 	trial := reviewer.Trial
 	reviewer.Cluster = source
+	reviewer.Audit = srv.audit
 	// The last compile can lack a Secret that the source has already read, as when one apply edits two Ingresses.
 	trial.Mentioned = func(ctx context.Context, o *snapshot.Object) []*snapshot.Object {
 		return source.MissingFrom(ctx, cmp.Or(trial.Live(), snapshot.Empty()), o)
@@ -54,7 +55,7 @@ func (srv *process) startAdmissionWebhook(ctx context.Context, config *rest.Conf
 			Client: client, Namespace: ns, Name: webhook.Secret, Log: g.Log,
 			Hosts: []string{"chancery-webhook." + ns + ".svc", "localhost", "127.0.0.1"},
 		},
-		Configuration: srv.Settings.WebhookConfiguration, Log: g.Log, Measures: metrics,
+		Configuration: srv.Settings.WebhookConfiguration, Log: g.Log,
 		Judge: func(ctx context.Context, mutate bool, review []byte) ([]byte, error) {
 			begun := time.Now()
 			response, outcome, err := reviewer.Review(ctx, mutate, review)

@@ -78,9 +78,10 @@ const (
 
 // The errors of unreadable lines never quote the line, which can hold a secret.
 var (
-	errOtherLine  = errors.New("the line has no known access log format; a custom format of ingress-nginx needs --nginx-log-format")
-	errNoRequest  = errors.New("the line is not about an HTTP request with a valid method, host and path")
-	errLineLength = errors.New("the line is longer than 64 KiB")
+	errOtherLine   = errors.New("the line has no known access log format; a custom format of ingress-nginx needs --nginx-log-format")
+	errNoRequest   = errors.New("the line is not about an HTTP request with a valid method, host and path")
+	errAuditRecord = errors.New("the line is an audit record")
+	errLineLength  = errors.New("the line is longer than 64 KiB")
 )
 
 // Parse reads one line of a built-in format, or of the custom format unless that is nil.
@@ -98,6 +99,9 @@ func Parse(text string, custom *NginxFormat) (Line, error) {
 func parseWrapped(text string, parse func(string) (Line, error)) (Line, error) {
 	for range maxWrappers {
 		text = strings.TrimSpace(text)
+		if strings.HasPrefix(text, `{"audit":"`) {
+			return Line{}, errAuditRecord
+		}
 		l, err := parse(text)
 		if err == nil {
 			return validated(l)

@@ -15,8 +15,8 @@ const maxLineBytes = 64 << 10
 
 var gzipMagic = []byte{0x1f, 0x8b}
 
-// Read passes each line that is not blank to use, with the reason if it is unreadable. The log can be compressed with gzip.
-// An error of use ends the reading. custom is nil for the built-in formats.
+// Read passes each line to use, with the reason if it is unreadable. It skips blank lines and audit records. The log can be
+// compressed with gzip. An error of use ends the reading. custom is nil for the built-in formats.
 func Read(log io.Reader, custom *NginxFormat, use func(l Line, unreadable error) error) error {
 	err := read(log, custom, use)
 	if errors.Is(err, io.ErrUnexpectedEOF) {
@@ -41,7 +41,9 @@ func read(log io.Reader, custom *NginxFormat, use func(Line, error) error) error
 		} else if len(text) > 0 {
 			l, unreadable := Parse(string(text), custom)
 			l.Number = number
-			stop = use(l, unreadable)
+			if unreadable != errAuditRecord {
+				stop = use(l, unreadable)
+			}
 		}
 		if stop != nil || err == io.EOF {
 			return stop

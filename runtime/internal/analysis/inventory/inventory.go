@@ -159,10 +159,7 @@ func (l lister) httpRoute(r *ir.Route, chain *ir.FilterChain) Route {
 	row.setGuards(ir.GuardsOf(chain, r))
 	switch {
 	case r.Forward != nil:
-		row.Backends = l.backends(r.Forward.Clusters)
-		for _, m := range r.Forward.Mirrors {
-			row.Backends = append(row.Backends, "mirror "+routetable.BackendName(ir.Find(l.program.Clusters, m.Cluster)))
-		}
+		row.Backends = l.backendsAndMirrors(r.Forward)
 	case r.Redirect != nil:
 		row.Backends, row.Access = []string{fmt.Sprint("redirect ", r.Redirect.Code)}, noBackend
 		row.isRedirect = true
@@ -206,6 +203,18 @@ func conditions(m *ir.Match) (out []string) {
 		out = append(out, "query "+q.Name)
 	}
 	return out
+}
+
+// backendsAndMirrors returns nil if f is nil.
+func (l lister) backendsAndMirrors(f *ir.Forward) []string {
+	if f == nil {
+		return nil
+	}
+	names := l.backends(f.Clusters)
+	for _, m := range f.Mirrors {
+		names = append(names, "mirror "+routetable.BackendName(ir.Find(l.program.Clusters, m.Cluster)))
+	}
+	return names
 }
 
 func (l lister) backends(clusters []ir.WeightedCluster) (names []string) {

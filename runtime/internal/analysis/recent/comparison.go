@@ -28,6 +28,8 @@ type edit struct {
 	about grid.Team
 	// object is zero for a policy or translator that has none.
 	object snapshot.Ref
+	// isExpiry is set for an exception that has ended without an edit of its object.
+	isExpiry bool
 }
 
 func (e edit) isByPlatform() bool { return e.author == grid.Team{} }
@@ -94,7 +96,8 @@ func (c *comparison) addExpiredExceptions() {
 		// A compile can start before an expiry, and be published after it.
 		isActive := x.Expiry.After(c.now.at) || x.Expiry.Equal(next)
 		if ref := x.Object.Ref; wasActive && !isActive {
-			c.edits = append(c.edits, edit{mark: changed, name: ref.String() + " (expired)", object: ref, about: c.teamOf(ref.Namespace)})
+			name := ref.String() + " (expired)"
+			c.edits = append(c.edits, edit{mark: changed, name: name, object: ref, about: c.teamOf(ref.Namespace), isExpiry: true})
 		}
 	}
 }

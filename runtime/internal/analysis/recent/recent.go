@@ -37,9 +37,10 @@ type Modules interface {
 // Options configure a History.
 type Options struct {
 	PlatformNamespaces []string
-	// Modules may be nil.
-	Modules Modules
-	Log     *slog.Logger
+	// Modules and Recorder may be nil.
+	Modules  Modules
+	Recorder Recorder
+	Log      *slog.Logger
 }
 
 // publication is a published result with the inputs that it was compiled from.
@@ -92,6 +93,9 @@ func (h *History) Add(input *snapshot.Snapshot, r *translators.Result) {
 	}
 	if h.options.Modules != nil {
 		p.modules = h.options.Modules.CompiledRevisions()
+	}
+	if h.options.Recorder != nil {
+		h.options.Recorder.RecordResult(r)
 	}
 	h.pending.Store(p)
 	wakeup.Signal(h.wake)
@@ -183,7 +187,11 @@ func (h *History) recordPending() {
 	c.compareRoutes(h.follower)
 	h.updateStopCauses(&c)
 	h.lostGuards = append(h.currentLostGuards(), c.lostGuards()...)
-	if change, hasEffect := c.describe(); hasEffect {
+	change, hasEffect := c.describe()
+	if h.options.Recorder != nil {
+		c.recordEdits(h.options.Recorder, hasEffect)
+	}
+	if hasEffect {
 		h.append(change)
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	prom "github.com/prometheus/client_golang/prometheus"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/server/auditlog"
 	running "github.com/chancery-gateway/chancery/runtime/internal/server/gateway"
 	"github.com/chancery-gateway/chancery/runtime/internal/server/webhook"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
@@ -94,9 +95,9 @@ func TestMonitoring(t *testing.T) {
 				t.Errorf("docs/reference/metrics.md lacks %s; add its collector to TestReferencePages and run `make generate`", m[1])
 			}
 		}
-		// The admission webhook needs a cluster, so its series come from a new collector.
+		// The admission webhook and the audit record need a cluster, so their series come from new collectors.
 		registry := prom.NewRegistry()
-		registry.MustRegister(webhook.NewMeasures(&webhook.Trial{}))
+		registry.MustRegister(webhook.NewMeasures(&webhook.Trial{}), auditlog.New(nil, "").Dropped)
 		families, err := registry.Gather()
 		if err != nil {
 			t.Fatal(err)

@@ -19,6 +19,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gatewayschema"
 	"github.com/chancery-gateway/chancery/runtime/internal/modules"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/auditlog"
 	"github.com/chancery-gateway/chancery/runtime/internal/server/brake"
 	"github.com/chancery-gateway/chancery/runtime/internal/server/pipeline"
 	"github.com/chancery-gateway/chancery/runtime/internal/server/webhook"
@@ -39,9 +40,13 @@ type Reviewer struct {
 	Brake *brake.Brake
 	// Cluster is nil without an API server.
 	Cluster Cluster
-	config  func() evaluate.Config
+	// Audit is nil without --audit-record.
+	Audit  *auditlog.Log
+	config func() evaluate.Config
 	// rereads has one element for each running read of Cluster.
 	rereads chan struct{}
+	// running has one element for each review whose checks are running.
+	running chan struct{}
 
 	mu       sync.Mutex
 	admitter *policies.Admitter // of the webhook enforcement point; it keeps its caches between reviews
@@ -54,11 +59,13 @@ type Reviewer struct {
 
 // New returns a reviewer. config is first called for the first review.
 func New(config func() evaluate.Config) *Reviewer {
-	return &Reviewer{config: config, rereads: make(chan struct{}, maxRereads), Trial: &webhook.Trial{NewCompiler: func() pipeline.Compiler {
+	a := &Reviewer{config: config, rereads: make(chan struct{}, maxRereads), running: make(chan struct{}, maxRunningChecks)}
+	a.Trial = &webhook.Trial{NewCompiler: func() pipeline.Compiler {
 		c := config().ForDryRun()
 		c.Point, c.RoutePoint = policy.PointCompile, policy.PointWebhook
 		return c.NewCompiler()
-	}, Gateway: func() *evaluate.Shared { return config().Shared }}}
+	}, Gateway: func() *evaluate.Shared { return config().Shared }}
+	return a
 }
 
 // Offline returns the combined response of the mutating and the validating webhook in a cluster with these objects.
@@ -101,8 +108,8 @@ func parseReview(text []byte) (review admissionReview, q *admissionRequest, err 
 	return review, q, nil
 }
 
-// Review returns the response to an AdmissionReview. It checks the schema and the policies, and then compiles a dry run.
-// outcome is the review's label in the metrics.
+// Review returns the response to an AdmissionReview when ctx ends at the latest. It checks the schema and the policies, and then
+// compiles a dry run. outcome is the review's label in the metrics.
 func (a *Reviewer) Review(ctx context.Context, mutate bool, text []byte) (response []byte, outcome string, err error) {
 	review, q, err := parseReview(text)
 	if err != nil {
@@ -118,15 +125,19 @@ func (a *Reviewer) Review(ctx context.Context, mutate bool, text []byte) (respon
 		mutate && classify(q) == metadataChange:
 		outcome, review.Response = webhook.Passed, &admissionResponse{UID: q.UID, Allowed: true}
 	case mutate:
-		review.Response = a.mutate(q)
+		review.Response = a.mutateInTime(ctx, q)
 	default:
-		review.Response = a.validateCurrent(ctx, own)
-		a.storeInvalidGuard(ctx, own, review.Response)
+		review.Response = a.validateInTime(ctx, own)
 		review.Response.PatchType, review.Response.Patch = "", ""
 	}
 	r := review.Response
 	if !mutate {
 		a.warnAboutInstallation(q, r)
+	}
+	// The validating webhook sees each request that the mutating one admits.
+	isFinal := !mutate || !r.Allowed
+	if isFinal && outcome != webhook.Passed {
+		a.record(q, r)
 	}
 	switch {
 	case ctx.Err() != nil && outcome != webhook.Passed:
@@ -148,15 +159,19 @@ func (a *Reviewer) Review(ctx context.Context, mutate bool, text []byte) (respon
 func (a *Reviewer) validate(ctx context.Context, q *admissionRequest) *admissionResponse {
 	run := func(q *admissionRequest, tolerate func(problem.VersionKey) bool) *admissionResponse {
 		r := a.evaluatePolicies(q, tolerate)
+		q.progress.save(r)
 		a.checkRego(q, r)
 		a.evaluateGenerated(q, r)
+		q.progress.save(r)
 		r.policyWarnings = len(r.Warnings)
 		a.addDryRunResults(ctx, q, r)
 		r.releaseDenials(false) // if the dry run had no result
+		q.progress.save(r)
 		return r
 	}
 	r := run(q, nil)
 	a.applyBrake(ctx, q, r)
+	q.progress.save(r)
 	if classify(q) != metadataChange {
 		return r
 	}
@@ -260,11 +275,7 @@ func (a *Reviewer) mutate(q *admissionRequest) *admissionResponse {
 // that no other object can fix reject the object. A deletion is never rejected, because an object's errors are no reason
 // to keep it.
 func (a *Reviewer) addDryRunResults(ctx context.Context, q *admissionRequest, r *admissionResponse) {
-	text := q.Object
-	if q.Operation == "DELETE" {
-		text = q.OldObject
-	}
-	o, _ := decodeRequest(text)
+	o := q.subject()
 	if o == nil || !r.Allowed {
 		return
 	}
@@ -286,7 +297,7 @@ func (a *Reviewer) addDryRunResults(ctx context.Context, q *admissionRequest, r 
 	})
 	if err != nil {
 		r.skipped = !deletion
-		r.warn(fmt.Sprintf("%s: cannot determine the effect: %v; the object is validated again before it is served", o.Ref, err))
+		r.warnAboutDryRun(q, err)
 		return
 	}
 	if out.Extends {
@@ -406,6 +417,7 @@ func (a *Reviewer) evaluatePolicies(q *admissionRequest, tolerate func(problem.V
 	if old != nil && slices.ContainsFunc(v.Findings, isOnlyReported) {
 		stored = a.admitter.Review(cluster, old, old, q.Operation).Findings
 	}
+	r.policies = a.admitter.Policies()
 	a.mu.Unlock()
 	r.addPolicyResults(v.Findings, stored)
 	if r.Allowed && len(v.Changes) > 0 {

@@ -49,16 +49,13 @@ func (a *Reviewer) validateCurrent(ctx context.Context, q *admissionRequest) *ad
 	if r.Allowed || r.invalid || a.Cluster == nil {
 		return r
 	}
-	o, _ := decodeRequest(q.Object)
-	if q.Operation == "DELETE" { // The Policy that replaces a deleted one may have just been stored.
-		o, _ = decodeRequest(q.OldObject)
-	}
+	o := q.subject() // also for a deletion: the Policy that replaces a deleted one may have just been stored
 	if o == nil {
 		return r
 	}
 	current, err := a.reread(ctx, live, o)
 	if err != nil && a.Cluster.Behind() {
-		unconfirmed := &admissionResponse{UID: q.UID, Allowed: true, skipped: true}
+		unconfirmed := &admissionResponse{UID: q.UID, Allowed: true, skipped: true, added: r.added, policies: r.policies}
 		unconfirmed.warn(fmt.Sprintf("%s: admitted without a decision, because the API server cannot be read: %v", o.Ref, err))
 		for _, reason := range r.reasons {
 			unconfirmed.warn(reason)

@@ -12,6 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gatewayschema"
 	"github.com/chancery-gateway/chancery/runtime/internal/modules"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/brake"
 	"github.com/chancery-gateway/chancery/runtime/internal/server/webhook"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -35,6 +36,15 @@ type admissionRequest struct {
 	DryRun      bool            `json:"dryRun"`
 	Object      json.RawMessage `json:"object"`
 	OldObject   json.RawMessage `json:"oldObject"`
+	// Kind, Namespace and Name identify an object that cannot be decoded.
+	Kind struct {
+		Kind string `json:"kind"`
+	} `json:"kind"`
+	Namespace string `json:"namespace"`
+	Name      string `json:"name"`
+	UserInfo  struct {
+		Username string `json:"username"`
+	} `json:"userInfo"`
 
 	// cluster, which may be nil, is more current than the live snapshot.
 	cluster *snapshot.Snapshot
@@ -42,6 +52,20 @@ type admissionRequest struct {
 	hasDroppedDenyList bool
 	// hasDroppedNull is set if it has restored a null, which the stored object would lack.
 	hasDroppedNull bool
+	// progress is nil unless the review responds at its deadline.
+	progress *progress
+	// count, which may be nil, has started with the review.
+	count *brake.Count
+}
+
+// subject decodes the new version of the object, or the stored one for a deletion. It returns nil if that fails.
+func (q *admissionRequest) subject() *snapshot.Object {
+	text := q.Object
+	if q.Operation == "DELETE" {
+		text = q.OldObject
+	}
+	o, _ := decodeRequest(text)
+	return o
 }
 
 type admissionResponse struct {
@@ -51,6 +75,8 @@ type admissionResponse struct {
 	Warnings  []string         `json:"warnings,omitempty"`
 	PatchType string           `json:"patchType,omitempty"`
 	Patch     string           `json:"patch,omitempty"`
+	// AuditAnnotations appear in the API server's audit log.
+	AuditAnnotations map[string]string `json:"auditAnnotations,omitempty"`
 
 	tolerate func(problem.VersionKey) bool
 	// policyWarnings counts the leading warnings, which hold without the cluster's Listeners and Hosts too.
@@ -67,6 +93,8 @@ type admissionResponse struct {
 	rejectedByPlatform, deniedByPlatform bool
 	// added are the diagnostics behind the reasons and warnings.
 	added []snapshot.Diagnostic
+	// policies are those that were active for the review.
+	policies []*engine.Policy
 	// oldViolations are the results of admission policies that reject the edit only if it extends the object.
 	oldViolations []snapshot.Diagnostic
 	// heldDenials are those that reject the edit only if it takes a guard from a served route.

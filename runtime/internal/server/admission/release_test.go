@@ -49,6 +49,7 @@ func TestBusyWebhookLeavesOutOnlyWarnings(t *testing.T) {
 				// The first review creates the compiler, and the others arrive meanwhile.
 				var others sync.WaitGroup
 				defer others.Wait()
+				defer time.Sleep(c.delay) // The compile can outlast its review.
 				newCompiler := cluster.reviewer.Trial.NewCompiler
 				cluster.reviewer.Trial.NewCompiler = func() pipeline.Compiler {
 					for range c.waiting {

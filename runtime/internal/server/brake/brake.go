@@ -19,7 +19,8 @@ import (
 
 var codeHeld = snapshot.Notice.Code("CH-RUN-030", "A change waits for confirmation",
 	"A revision of --policies or of a translator, or a change in the admission webhook, would remove or close "+
-		"more routes than --max-withdrawn-percent allows. Or a new version of a translator would admit a request that a "+
+		"more routes than --max-withdrawn-percent allows, or the webhook has not counted the routes of a platform's Policy in time. "+
+		"Or a new version of a translator would admit a request that a "+
 		"guard rejects, or widen access at all with shadow.holdWidening, which needs no such limit. "+
 		"If the first version of a required translator is held, there "+
 		"is no version to keep, so it counts as a translator that cannot load. The confirming annotation works on a "+
@@ -45,6 +46,8 @@ type Brake struct {
 	turn chan struct{}
 	// warm makes a series of webhook reviews incremental. It is guarded by turn.
 	warm *evaluation
+	// late has the *attempt of each review of a Policy that has recently timed out, by the ID of its change.
+	late sync.Map
 
 	// served is the gateway's newest snapshot; nil before the first.
 	served atomic.Pointer[snapshot.Snapshot]

@@ -58,55 +58,119 @@ const (
 	warmTime = time.Minute
 )
 
-// ReviewObject returns an error diagnostic if storing o would stop too many of the routes of live, and otherwise nil. mentioned
-// are the objects that o refers to and live lacks. An object may confirm its own change.
-func (b *Brake) ReviewObject(ctx context.Context, live *snapshot.Snapshot, o *snapshot.Object, mentioned []*snapshot.Object) (*snapshot.Diagnostic, error) {
-	next := live.Derive(append([]*snapshot.Object{o}, mentioned...), nil, diagnosticsOfOthers(live, o))
-	return b.reviewChange(ctx, live, next, o, objectID("object", o), "change")
+// Count is the running check of one change against the limit.
+type Count struct {
+	brake  *Brake
+	object *snapshot.Object
+	// live is the snapshot without the change, and next the one with it.
+	live, next *snapshot.Snapshot
+	isDeletion bool
+	// attempt is nil for a confirmed change.
+	attempt *attempt
 }
 
-// ReviewDeletion is ReviewObject for the deletion of a Policy. Its package then denies with the options of its METADATA, and its
+// CountObject starts to check whether storing o would stop too many of the routes of live. mentioned are the objects that o refers
+// to and live lacks. An object may confirm its own change. ctx is that of the review.
+func (b *Brake) CountObject(ctx context.Context, live *snapshot.Snapshot, o *snapshot.Object, mentioned []*snapshot.Object) *Count {
+	next := live.Derive(append([]*snapshot.Object{o}, mentioned...), nil, diagnosticsOfOthers(live, o))
+	c := &Count{brake: b, object: o, live: live, next: next}
+	c.start(ctx)
+	return c
+}
+
+// CountDeletion is CountObject for the deletion of a Policy. Its package then denies with the options of its METADATA, and its
 // mutations no longer make routes comply with other policies.
-func (b *Brake) ReviewDeletion(ctx context.Context, live *snapshot.Snapshot, o *snapshot.Object) (*snapshot.Diagnostic, error) {
+func (b *Brake) CountDeletion(ctx context.Context, live *snapshot.Snapshot, o *snapshot.Object) *Count {
 	next := live.Derive(nil, []snapshot.Ref{o.Ref}, diagnosticsOfOthers(live, o))
-	return b.reviewChange(ctx, live, next, o, objectID("deletion", o), "deletion")
+	c := &Count{brake: b, object: o, live: live, next: next, isDeletion: true}
+	c.start(ctx)
+	return c
 }
 
 func diagnosticsOfOthers(s *snapshot.Snapshot, o *snapshot.Object) []snapshot.Diagnostic {
 	return slices.DeleteFunc(slices.Clone(s.Findings()), func(d snapshot.Diagnostic) bool { return d.Object == o.Ref })
 }
 
-// reviewChange compares live with next, which differs in o. id confirms that difference, and action is the noun for it.
-func (b *Brake) reviewChange(ctx context.Context, live, next *snapshot.Snapshot, o *snapshot.Object, id, action string) (*snapshot.Diagnostic, error) {
-	var m *measurement
-	done := make(chan error, 1)
-	go func() {
-		bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), measureTime)
-		defer cancel()
-		var err error
-		if o.GroupKind() == modules.KindTranslator {
-			m, err = b.measureTranslator(bounded, ctx, live, next, o)
-		} else {
-			m, err = b.measureObject(bounded, ctx, live, next, id)
-		}
-		done <- err
-	}()
-	select {
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
-	case err := <-done:
-		if m == nil || confirms(o, m.id) || !b.holds(m, live) {
-			return nil, err
-		}
+func (c *Count) start(review context.Context) {
+	b, o := c.brake, c.object
+	id, _ := identify(o, c.isDeletion)
+	isTranslator := o.GroupKind() == modules.KindTranslator // Its ID is that of its loaded version.
+	if !isTranslator && b.isConfirmed(c.live, o, id) {
+		return
 	}
+	c.attempt = b.lateAttempt(id, c.live)
+	if c.attempt != nil {
+		return
+	}
+	a := &attempt{live: c.live, done: make(chan struct{})}
+	c.attempt = a
+	if o.GroupKind() == policy.KindPolicy {
+		b.keepIfLate(review, id, a)
+	}
+	go func() {
+		defer close(a.done)
+		bounded, cancel := context.WithTimeout(context.WithoutCancel(review), measureTime)
+		defer cancel()
+		if isTranslator {
+			a.result, a.err = b.measureTranslator(bounded, review, c.live, c.next, o)
+		} else {
+			a.result, a.err = b.measureObject(bounded, review, c.live, c.next, id)
+		}
+	}()
+}
+
+// Wait returns an error diagnostic if the change stops too many routes, and otherwise nil. It returns a finished result even if
+// ctx has ended, and is safe for concurrent use.
+func (c *Count) Wait(ctx context.Context) (*snapshot.Diagnostic, error) {
+	if c.attempt == nil {
+		return nil, nil
+	}
+	select {
+	case <-c.attempt.done:
+	case <-ctx.Done():
+	}
+	if !c.attempt.isDone() {
+		return nil, context.Cause(ctx)
+	}
+	b, o, m := c.brake, c.object, c.attempt.result
+	if m == nil || confirms(o, m.id) || !b.holds(m, c.live) {
+		return nil, c.attempt.err
+	}
+	_, action := identify(o, c.isDeletion)
 	help := b.confirmation(m.id, "this object") + ", and repeat the " + action
 	if o.GroupKind() == policy.KindPolicy {
 		help = reportAdvice + "; " + help
 	}
-	if missing := missingSecrets(o, next); len(missing) > 0 {
+	if missing := missingSecrets(o, c.next); len(missing) > 0 {
 		help = "apply " + strings.Join(missing, " and ") + " first, or the routes respond with 503; " + help
 	}
 	return new(o.About(snapshot.Error, codeHeld, "", "the "+action+" "+b.describe(m), help)), nil
+}
+
+// Uncounted returns the error for a change of a Policy whose count has no result, or nil if the change is confirmed.
+func (b *Brake) Uncounted(live *snapshot.Snapshot, o *snapshot.Object, isDeletion bool) *snapshot.Diagnostic {
+	id, action := identify(o, isDeletion)
+	if b.isConfirmed(live, o, id) {
+		return nil
+	}
+	message := "the " + action + " can stop routes, and the webhook has not counted them in time for --max-withdrawn-percent"
+	help := "repeat the " + action + " in a minute; " + b.confirmation(id, "this object")
+	if !isDeletion {
+		help += "; a Policy with onDeny: report needs no count"
+	}
+	return new(o.About(snapshot.Error, codeHeld, "", message, help))
+}
+
+// identify returns the ID that confirms a change of an object, and the noun for that change.
+func identify(o *snapshot.Object, isDeletion bool) (id, action string) {
+	if isDeletion {
+		return objectID("deletion", o), "deletion"
+	}
+	return objectID("object", o), "change"
+}
+
+func (b *Brake) isConfirmed(live *snapshot.Snapshot, o *snapshot.Object, id string) bool {
+	return confirms(o, id) || platformConfirms(live, b.config().Settings, id)
 }
 
 // missingSecrets returns the Secrets that a RoutePolicy names and that the snapshot lacks.

@@ -75,6 +75,8 @@ type Options struct {
 	Ready   func(at Addresses)
 	// Observe, which may be nil, receives the current state after each change. Calls do not overlap.
 	Observe func(Observation)
+	// Recorder, which may be nil, keeps the audit record.
+	Recorder recent.Recorder
 	// Coverage, which may be nil, receives the objects of each policy.
 	Coverage *coverage.Live
 	// Validating, which may be nil, receives the validator each time that one starts.
@@ -216,7 +218,7 @@ func Run(ctx context.Context, o Options) error {
 	if s.Statsd && binary == "" {
 		o.Log.Warn("--statsd has no effect with --envoy none; configure the StatsD sink in each proxy's bootstrap")
 	}
-	history := recent.Options{PlatformNamespaces: s.PlatformNamespaces(), Log: o.Log}
+	history := recent.Options{PlatformNamespaces: s.PlatformNamespaces(), Recorder: o.Recorder, Log: o.Log}
 	if o.Modules != nil {
 		g.metrics.Register(o.Modules.Collector())
 		history.Modules = o.Modules

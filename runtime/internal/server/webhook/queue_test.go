@@ -19,7 +19,12 @@ func TestSkippedReviewsAreCounted(t *testing.T) {
 	for _, verdict := range []string{Allowed, Skipped} {
 		measures.Count(verdict, time.Second)
 	}
-	full := &Server{Measures: measures, slots: make(chan struct{})}
+	full := &Server{slots: make(chan struct{}), Judge: func(ctx context.Context, _ bool, _ []byte) ([]byte, error) {
+		if ctx.Err() != nil {
+			measures.Count(Skipped, time.Second)
+		}
+		return nil, nil
+	}}
 	full.review(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, Path+"?timeout=1ms", nil), false)
 
 	registry := prometheus.NewRegistry()
@@ -32,8 +37,8 @@ func TestSkippedReviewsAreCounted(t *testing.T) {
 	for _, f := range families {
 		counts[f.GetName()] = f.Metric[0].GetCounter().GetValue()
 	}
-	if counts["chancery_admission_skipped_reviews_total"] != 2 || counts["chancery_admission_reviews_total"] != 2 {
-		t.Errorf("got %v, want 2 skipped and 2 allowed reviews", counts)
+	if counts["chancery_admission_skipped_reviews_total"] != 2 || counts["chancery_admission_reviews_total"] != 3 {
+		t.Errorf("got %v, want 2 skipped and 3 allowed reviews", counts)
 	}
 }
 

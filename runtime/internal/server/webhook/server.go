@@ -26,7 +26,7 @@ const (
 // maxReviewBytes limits the size of a review. etcd accepts objects of 1.5 MB, and a review holds two.
 const maxReviewBytes = 8 << 20
 
-// maxConcurrentReviews is the number of reviews that are read and evaluated at once. Others wait.
+// maxConcurrentReviews is the number of reviews that are read and evaluated at once. Others wait until their deadline.
 const maxConcurrentReviews = 64
 
 // defaultTimeout applies if the API server does not send a usable timeout.
@@ -44,8 +44,6 @@ type Server struct {
 	// Every is the interval at which the Secret and the configurations are checked; default 10 s.
 	Every time.Duration
 	Log   *slog.Logger
-	// Measures, which may be nil, counts the reviews that time out before Judge is called.
-	Measures *Measures
 
 	slots    chan struct{}
 	tokens   tokens
@@ -112,11 +110,7 @@ func (s *Server) review(w http.ResponseWriter, r *http.Request, mutate bool) {
 	case s.slots <- struct{}{}:
 		defer func() { <-s.slots }()
 	case <-ctx.Done():
-		if s.Measures != nil {
-			s.Measures.skipped.Inc()
-		}
-		http.Error(w, "too many reviews are in flight", http.StatusServiceUnavailable)
-		return
+		// Judge now responds without a check. After an HTTP error, the API server would store a Policy that Judge rejects.
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxReviewBytes))
 	if err != nil {
