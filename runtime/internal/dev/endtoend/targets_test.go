@@ -246,7 +246,7 @@ var selections = []struct {
 		"CH-ATTACH-014 metadata.annotations.chancery.dev/route-policy", []string{markedURLs, "p.ipAllow"}},
 	{"label in place of the annotation", "labels: {chancery.dev/route-policies: p}", "", "CH-ATTACH-014 metadata.labels.chancery.dev/route-policies", []string{markedURLs, "503"}},
 	{"annotation on a Host", "", document("getambassador.io/v3alpha1", "Host", "app/z", namesP, "hostname: z.test"),
-		"CH-ATTACH-014 metadata.annotations.chancery.dev/route-policies", []string{markedURLs, ""}},
+		"CH-ATTACH-011 metadata.annotations.chancery.dev/route-policies", []string{markedURLs, ""}},
 	{"policy of another tenant", "", join(adminMapping("u/named", namesP, "u.test", "method: GET"), routePolicy("t/p", officeOnly)), "", []string{tenantU, "503", tenantT, ""}},
 	{"labels", adminLabel, routePolicy("app/p", byLabel, officeOnly), "", []string{markedURLs, "p.ipAllow", tenantU, ""}},
 	{"expressions and kinds", adminLabel, routePolicy("app/p", officeOnly,
