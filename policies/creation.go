@@ -9,7 +9,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
-// Outside the webhook, rules receive every object as a creation. A rule such as `deny ... if input.operation == "CREATE"` is meant
+// In a compile, rules receive every object as a creation. A rule such as `deny ... if input.operation == "CREATE"` is meant
 // for new objects, so it must not remove the stored ones. This file recognizes such denials by evaluating an unchanged update too.
 
 // findCreationDenials sets e.deniesOnlyCreation for the policies, whose results e must have. It returns the index entries that it read.
@@ -20,7 +20,7 @@ func (a *Admitter) findCreationDenials(e *objectState, policies []*engine.Policy
 	}
 	for _, p := range policies {
 		delete(e.deniesOnlyCreation, p.ID)
-		mayEndWithUpdate := func(r engine.Result) bool { return r.Policy.ID == p.ID && isDenial(r) && readsRequest(r.Rule) }
+		mayEndWithUpdate := func(r engine.Result) bool { return r.Policy.ID == p.ID && isDenial(r) && r.Rule.ReadsRequest() }
 		if p.Spec.OnDeny != "" || !slices.ContainsFunc(e.results, mayEndWithUpdate) {
 			continue
 		}
@@ -43,8 +43,6 @@ func (a *Admitter) findCreationDenials(e *objectState, policies []*engine.Policy
 }
 
 func isDenial(r engine.Result) bool { return r.Rule.Name == "deny" }
-
-func readsRequest(r *engine.Rule) bool { return r.Reads("operation") || readsOld(r) }
 
 // reportForCreation marks an error of a policy that denies only the creation of the object, as onDeny: report would.
 func (ps *policyState) reportForCreation(d *snapshot.Diagnostic, p *engine.Policy) {

@@ -25,6 +25,7 @@ func (ps *policyState) noEffectWarnings() []snapshot.Diagnostic {
 		if p.Broken == nil {
 			out = append(out, ps.emptyMatches(p)...)
 			out = append(out, unsupportedOptions(p)...)
+			out = append(out, unreachedUpdateRules(p)...)
 		}
 	}
 	return out
@@ -102,6 +103,19 @@ func unsupportedOptions(p *engine.Policy) (out []snapshot.Diagnostic) {
 			warn("spec.points", "without the point compile, kinds such as HTTPRoute and Ingress are not mutated",
 				"add compile, or limit match.kinds to the kinds that the webhook mutates, such as RoutePolicy")
 		}
+	}
+	return out
+}
+
+// unreachedUpdateRules returns warnings about the rules for updates in a policy whose points see only creations.
+func unreachedUpdateRules(p *engine.Policy) (out []snapshot.Diagnostic) {
+	points := p.Spec.Points
+	if len(points) == 0 || slices.Contains(points, api.PointWebhook) || slices.Contains(points, api.PointCLI) {
+		return nil
+	}
+	for _, r := range p.UpdateRules() {
+		message := fmt.Sprintf("the %s rule at %s needs an UPDATE, but at the points %s every operation is CREATE", r.Name, r.Position, compactJSON(points))
+		out = append(out, warningAbout(p, engine.CodeNoEffect, "spec.points", message, "add webhook or cli to points"))
 	}
 	return out
 }

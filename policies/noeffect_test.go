@@ -13,6 +13,9 @@ func TestRulesWithoutEffectAreReported(t *testing.T) {
 	custom := func(fields, head string) string {
 		return "# METADATA\n# custom: {" + fields + "}\n" + head + deny + "true"
 	}
+	atPoints := func(points string) string {
+		return "# METADATA\n# custom: {points: [" + points + "]}\n" + admission + deny
+	}
 	for _, c := range []struct{ rego, want string }{
 		{"package kubernetes.admission\n" + deny + "true", "no policy uses package kubernetes.admission"},
 		{"package chancery.lib.other\nviolation contains 1", "no policy uses package"},
@@ -63,7 +66,12 @@ func TestRulesWithoutEffectAreReported(t *testing.T) {
 		{custom("match: {namespaces: [a], excludedNamespaces: ['*']}", route), "also excluded"},
 		{custom("points: [admission]", route), "not an enforcement point"},
 		{"# METADATA\n# custom: {onDeny: keepLastGood}\npackage chancery.merge.p\nresolve := {}", "merge policy keeps no previous version"},
+		{atPoints("compile") + `input.operation == "UPDATE"`, "needs an UPDATE"},
+		{atPoints("compile, audit") + `count(input.old.metadata.labels) > 1`, "needs an UPDATE"},
 
+		{atPoints("compile, cli") + `input.operation == "UPDATE"`, ""},
+		{atPoints("compile") + `{ input.operation in {"CREATE", "UPDATE"}; not input.old }`, ""},
+		{atPoints("compile") + `count([l | some l in input.old.metadata.labels]) == 0`, ""},
 		{route + deny + `object.get(input.route, ["retries", "attempts"], 0) > object.get(input.parameters, "max", 3)`, ""},
 		{route + deny + `object.get(input.route, ["backends", 0, "service"], "") == object.get(input.origin.labels, "a", "")`, ""},
 		{route + deny + `object.get(object.get(input.route, "retries", {"off": true}), "off", false)`, ""},

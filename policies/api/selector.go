@@ -13,6 +13,13 @@ func (m *Match) ValidateSelector() error {
 	return err
 }
 
+// SelectsNamespace reports whether the match can select objects in a namespace with the labels.
+func (m *Match) SelectsNamespace(name string, labels map[string]string) bool {
+	byName := Match{Namespaces: m.Namespaces, ExcludedNamespaces: m.ExcludedNamespaces}
+	o := &snapshot.Object{Ref: snapshot.Ref{Namespace: name}}
+	return byName.Takes(o, "") && m.TakesNamespace(o, labels)
+}
+
 // TakesNamespace reports whether NamespaceSelector selects the object, given the labels of its Namespace. As for Kubernetes
 // webhooks, a Namespace is selected by its own labels and other cluster-scoped objects are always selected. An invalid
 // selector selects everything, so that the policy fails closed.

@@ -122,6 +122,7 @@ func (b *builder) bind(p *Policy, pkg *regoPackage) *Policy {
 	p.strings = pkg.strings
 	p.selects = pkg.modules[0].Selects
 	p.Broken = cmp.Or(p.Broken, pkg.broken, b.brokenDependency(b.set.units[p.Tenant], pkg))
+	p.RulesDigest = pkg.textDigest
 	p.SourceDigest = pkg.digest[:min(16, len(pkg.digest))] // It is part of a key that is built for every object.
 	if d := p.resolveParameters(pkg.textDigest); d != nil && p.Broken == nil {
 		b.report(*d)

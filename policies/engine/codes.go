@@ -57,7 +57,7 @@ var (
 	codeMetadata = snapshot.Notice.Code("CH-POLICY-033", "Invalid METADATA",
 		"The METADATA block of a package has an invalid custom field.", "Correct the field as described in the message.")
 	codeKind = snapshot.Notice.Code("CH-POLICY-036", "Policy matches an unknown kind",
-		"A name in match.kinds looks like a misspelled kind, so it matches no objects.",
+		"A name in match.kinds is misspelled, or is a wildcard, a plural or a kind with the wrong API group, so it matches no objects.",
 		"Correct the name of the kind.")
 	// CodeLastKnownGood is on the object or file whose previous revision stays active.
 	CodeLastKnownGood = snapshot.Notice.Code("CH-POLICY-034", "Invalid policy revision rejected",

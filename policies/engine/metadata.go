@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -41,20 +42,35 @@ type Meta struct {
 // keys are ignored.
 var specFields = []string{"match", "enforcement", "points", "priority", "onDeny", "onFailure", "writes", "deadline"}
 
-// misspelledKind returns a message and help text if a name in match.kinds looks like a typo of a known kind.
+// misspelledKind returns a message and help text if no object can have a name in match.kinds, or if it looks like a typo.
 func misspelledKind(name string) (message, help string) {
+	kind, group, hasGroup := strings.Cut(name, ".")
+	switch {
+	case name == "*":
+		help = "remove match.kinds to match every kind"
+	case strings.Contains(name, "/"):
+		help = `write Kind or Kind.group, such as "HTTPRoute.gateway.networking.k8s.io"`
+	case hasGroup:
+		help = schema.GroupKindHint(snapshot.GroupKind{Group: group, Kind: kind})
+	default:
+		help = cmp.Or(similarKind(name), schema.KindHint(name))
+	}
+	if help == "" {
+		return "", "" // a known or a custom kind
+	}
+	return fmt.Sprintf("match.kinds: unknown kind %q matches no objects", name), help
+}
+
+// similarKind returns a suggestion if the name resembles a kind with a known schema, and "" otherwise.
+func similarKind(name string) string {
 	var known []string
 	for _, k := range schema.Kinds {
 		known = append(known, k.Kind)
 	}
 	if slices.Contains(known, name) {
-		return "", ""
+		return ""
 	}
-	help = kinds.DidYouMean(name, known)
-	if hasGroup := strings.Contains(name, "."); help == "" || hasGroup {
-		return "", "" // a custom kind
-	}
-	return fmt.Sprintf("match.kinds: unknown kind %q matches no objects", name), help
+	return kinds.DidYouMean(name, known)
 }
 
 // parseMetadata reads the METADATA of a package from its Rego modules.

@@ -37,6 +37,8 @@ type Module struct {
 	Broken *snapshot.Diagnostic
 	// Selects, if set, is the part of the policy's match that its rules evaluate. See Policy.FailsFor.
 	Selects func(o *snapshot.Object, namespaceLabels map[string]string) bool
+	// NamespaceMatch has the conditions of Selects on the namespace. See Policy.SelectsNamespace.
+	NamespaceMatch api.Match
 	// IgnoresNamespace is set on generated rules that use only the name in input.namespace, although their shared code can read more.
 	IgnoresNamespace bool
 	// Advisory marks shared code that belongs only to policies that are not enforced. Its errors do not reject a revision.

@@ -63,9 +63,14 @@ func TestComputedKeyCanReadOtherRoutes(t *testing.T) {
 	}
 }
 
-func TestKindWithAGroupIsNotATypo(t *testing.T) {
+func TestOnlyAnImpossibleKindIsATypo(t *testing.T) {
 	t.Parallel()
-	for name, want := range map[string]bool{"HTTPRoutes": true, "HTTPRoute.x": false} {
+	for name, want := range map[string]bool{
+		"HTTPRoutes": true, "*": true, "httproutes.gateway.networking.k8s.io": true, "gateway.networking.k8s.io/v1/HTTPRoute": true,
+		"HTTPRoute.v1.gateway.networking.k8s.io": true, "HTTPRoute.networking.k8s.io": true, "Service.core": true, "webapps": true,
+		"HTTPRoute.x.test": false, "HTTPRoute.gateway.networking.k8s.io": false, "Gateway.networking.istio.io": false,
+		"Ingress.networking.internal.knative.dev": false, "Service.": false, "Deployment.apps": false, "WebApp": false,
+	} {
 		message, _ := misspelledKind(name)
 		testenv.Same(t, name, message != "", want)
 	}

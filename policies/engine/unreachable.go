@@ -13,6 +13,7 @@ import (
 // CodeNoEffect reports a policy, rule or condition that loads but can never apply.
 var CodeNoEffect = snapshot.Notice.Code("CH-POLICY-037", "Policy or rule has no effect",
 	"A rule is never evaluated, reads data that does not exist in a cluster, negates a field that is always present, or compares a field with an impossible value; a policy matches nothing; or an option is in the wrong place of METADATA. "+
+		"It also reports a constraint's undeclared parameter, a rule for updates at a point that sees none, and another engine's policy in --policies. "+
 		"The check does not follow a value through a rule's result, into another Rego module, or into a function whose callers pass different types.",
 	"Correct the name or value that the message identifies, or remove the rule.")
 

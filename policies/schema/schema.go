@@ -139,8 +139,8 @@ func byName(name string) snapshot.GroupKind {
 	return snapshot.GroupKind{Group: group, Kind: kind}
 }
 
-// KindHint returns a suggestion if name is a known kind in the wrong case or in the plural, and "" otherwise. Other names may be
-// the kinds of a Wasm module.
+// KindHint returns a suggestion if name is a known kind in the wrong case or in the plural, or is not a valid kind. It returns ""
+// for other names, which may be the kinds of a Wasm module.
 func KindHint(name string) (hint string) {
 	for _, k := range api.Kinds() {
 		if name == k.Kind {
@@ -149,6 +149,9 @@ func KindHint(name string) (hint string) {
 		if slices.ContainsFunc([]string{"", "s", "es"}, func(plural string) bool { return strings.EqualFold(name, k.Kind+plural) }) {
 			hint = fmt.Sprintf("did you mean %q?", k.Kind)
 		}
+	}
+	if hint == "" && name != "" && !kindName.MatchString(name) {
+		return `write one kind as its manifests do, such as "HTTPRoute"`
 	}
 	return hint
 }
@@ -197,9 +200,9 @@ func Input(kinds []string, parameters any) Schema {
 	}
 	return object(Schema{
 		"object":     described("The object, converted to its newest API version", o),
-		"old":        described("The last admitted version of the object; absent for a new object", o),
+		"old":        described("The stored version of the object; absent for CREATE", o),
 		"source":     sourceObject(),
-		"operation":  described("UPDATE if the webhook reviews an edit. No rule sees a deletion", operation),
+		"operation":  described("UPDATE for an edit in the webhook, in review and with --cluster. No rule sees a deletion", operation),
 		"point":      described("Enforcement point: cli, webhook, compile or audit", Point()),
 		"namespace":  described("Namespace of the object", namespace),
 		"tenant":     described("Tenant of the namespace; the fields are empty if it has none", tenant),

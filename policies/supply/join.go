@@ -182,6 +182,10 @@ func (j *joiner) addDocument(d manifest.Document) {
 	if adapter.IsGatekeeper(o.Group) {
 		j.gatekeeper = append(j.gatekeeper, o)
 	}
+	if isOfOtherEngine(o.GroupKind()) {
+		message := fmt.Sprintf("Chancery does not run the kind %s of %s, so the object has no effect", o.Kind, o.Group)
+		j.Findings = append(j.Findings, o.About(snapshot.Warning, engine.CodeNoEffect, "kind", message, "write the rule in Rego, or remove the object from --policies"))
+	}
 	if _, ours := policy.Intended(o.GroupKind()); !ours {
 		return
 	}
@@ -195,4 +199,12 @@ func (j *joiner) addDocument(d manifest.Document) {
 		}
 	}
 	j.Objects = append(j.Objects, o)
+}
+
+// otherEngines are the API groups of other admission controllers. The adapter reports the kinds of Gatekeeper.
+var otherEngines = []string{"admissionregistration.k8s.io", "kyverno.io", "policies.kyverno.io", "policies.kubewarden.io"}
+
+// isOfOtherEngine reports whether a kind is an admission policy that Chancery does not run. Other kinds may be test fixtures.
+func isOfOtherEngine(k snapshot.GroupKind) bool {
+	return slices.Contains(otherEngines, k.Group) && strings.Contains(k.Kind, "Policy")
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/engine"
-	"github.com/chancery-gateway/chancery/policies/schema"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/jsonerror"
 )
@@ -155,19 +154,13 @@ func (g *gatekeeper) addConstraint(c *constraint, name string) {
 		return
 	}
 	c.Match.ExcludedNamespaces = append(c.Match.ExcludedNamespaces, g.excluded...)
-	for i, k := range c.Match.Kinds {
-		for _, group := range k.APIGroups {
-			if group != nil && schema.GroupHint(*group) != "" {
-				g.report(o, o.About(snapshot.Warning, engine.CodeNoEffect, fmt.Sprintf("spec.match.kinds[%d].apiGroups", i),
-					fmt.Sprintf("%q is not a valid API group, so it matches no objects", *group), schema.GroupHint(*group)))
-			}
-		}
-	}
+	g.checkGroups(c)
 	var broken *snapshot.Diagnostic
 	if t == nil {
 		broken = invalid(o, "kind", "no ConstraintTemplate defines the kind "+o.Kind, "add the template to --policies")
 	} else {
 		t.used, t.enforced, broken = true, t.enforced || c.enforced(), t.broken
+		g.checkParameters(o, "spec.parameters", c.Parameters, t.schema)
 	}
 	if broken == nil && c.invalid != nil {
 		broken = invalid(o, "spec", "invalid constraint: "+jsonerror.Explain(c.invalid).Error(), "")
@@ -210,5 +203,6 @@ func (c *constraint) module(id string, action api.PolicySpec, t *template, broke
 	return engine.Module{
 		File: c.object.Source.Position.File + "#" + id, Text: fmt.Appendf(nil, constraintModule, metadata, id, match, c.object.Kind),
 		Generated: true, Broken: broken, Selects: c.Match.selects, IgnoresNamespace: c.Match.NamespaceSelector == nil,
+		NamespaceMatch: api.Match{Namespaces: c.Match.Namespaces, ExcludedNamespaces: c.Match.ExcludedNamespaces, NamespaceSelector: c.Match.NamespaceSelector},
 	}
 }
