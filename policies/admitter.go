@@ -53,6 +53,9 @@ type Options struct {
 	Foreign func(*snapshot.Object) *snapshot.Diagnostic
 	// Stored, if set, returns the JSON of an object as an API server would store it. Admission rules receive that in place of Raw.
 	Stored func(*snapshot.Object) []byte
+	// Update, if set, returns the request that would apply an object. Its diagnostics are then those of that request, except for
+	// the denials that remove the object from the gateway. It is for commands, and must not be combined with Review.
+	Update func(*snapshot.Object) Update
 	// Now is the clock, which is used for the expiry of exceptions and the times of transitions. It defaults to time.Now.
 	Now func() time.Time
 	// Forgetful turns off the decision cache of platform policies, so that they are evaluated on every object.

@@ -435,6 +435,7 @@ func failureHelp(p *engine.Policy) string {
 // decide records the admission decision on an object.
 func (a *Admitter) decide(e *objectState, now time.Time) {
 	v := a.state.enforce(e, now)
+	v.diags = a.asUpdate(e, v.diags, now)
 	a.inheritDenial(e, &v)
 	if a.options.Decided != nil {
 		a.logTransitions(e, e.decision.diags, v.diags, now)

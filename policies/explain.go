@@ -204,17 +204,23 @@ type review struct {
 	operation string
 }
 
+// newReview returns the request for an object. old may be nil.
+func (a *Admitter) newReview(ref snapshot.Ref, old *snapshot.Object, operation string) *review {
+	r := &review{ref: ref, operation: operation}
+	if old != nil {
+		r.oldLabels = old.Labels
+		if v, err := index.Value(a.textOf(old)); err == nil {
+			r.old = v
+		}
+	}
+	return r
+}
+
 // Review decides on a request to create or update o in the snapshot s. old is the stored version, or nil for a new object.
 // Afterwards the Admitter is in the same state as if it had admitted s with o.
 func (a *Admitter) Review(s *snapshot.Snapshot, o, old *snapshot.Object, operation string) *Verdict {
-	a.review = &review{ref: o.Ref, operation: operation}
+	a.review = a.newReview(o.Ref, old, operation)
 	defer func() { a.review = nil }()
-	if old != nil {
-		a.review.oldLabels = old.Labels
-		if v, err := index.Value(a.textOf(old)); err == nil {
-			a.review.old = v
-		}
-	}
 	if e := a.objects[o.Ref]; e != nil {
 		e.stale = true // input.operation and input.old can change the decision on an unchanged object
 	}

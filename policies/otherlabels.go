@@ -22,7 +22,7 @@ import (
 // selectByOtherLabels returns sel.byOtherLabels for an object.
 func (ps *policyState) selectByOtherLabels(o *snapshot.Object, sel *policySelection) *policySelection {
 	mayBeMutated := slices.ContainsFunc(sel.platform, func(p *engine.Policy) bool { return len(p.Spec.Writes) > 0 })
-	mayBeStored := ps.point == api.PointWebhook
+	mayBeStored := ps.point == api.PointWebhook || ps.reviewsUpdates
 	if !mayBeMutated && !mayBeStored {
 		return nil
 	}

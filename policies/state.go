@@ -40,6 +40,8 @@ type policyState struct {
 	scopeByTenant    map[string]inputScope // without the namespace
 	labels           map[string]map[string]string
 	annotations      map[string]map[string]string // by namespace
+	// reviewsUpdates is set with Options.Update.
+	reviewsUpdates bool
 	// limitedFields has the numbers that each ceiling decides, by policy ID.
 	limitedFields map[string][]string
 	// unknownFields has the fields of each ceiling that names only fields that routes do not inherit, by policy ID.
@@ -59,6 +61,7 @@ func (a *Admitter) newPolicyState(s *snapshot.Snapshot, supply *Supply, before *
 	}
 	ps := &policyState{
 		point:            a.options.Point,
+		reviewsUpdates:   a.options.Update != nil,
 		byTenant:         map[string][]*engine.Policy{},
 		scopeByNamespace: map[string]inputScope{},
 		scopeByTenant:    map[string]inputScope{},

@@ -39,6 +39,8 @@ type Config struct {
 	RoutePoint policy.Point
 	// Stored is policies.Options.Stored.
 	Stored func(*snapshot.Object) []byte
+	// Update is policies.Options.Update.
+	Update func(*snapshot.Object) policies.Update
 	// Shared supplies the previous versions of this and other processes; nil for none.
 	Shared *Shared
 	// Extender runs the Wasm modules; nil for none.
@@ -69,6 +71,7 @@ func (c Config) NewAdmitter() *policies.Admitter {
 	s := c.Settings
 	o := policies.Options{Point: c.Point, Supply: c.Policies, AmbassadorID: s.AmbassadorID, Namespaces: s.PlatformNamespaces(), Decided: c.Decided,
 		Tenancy: tenancy.Mode(s.Tenancy), RoutePoint: c.RoutePoint, ClusterDomain: s.ClusterDomain, Foreign: installation.Of(s).Ignored, Stored: c.Stored}
+	o.Update = c.Update
 	if c.Shared != nil {
 		o.History, o.Previous = c.Shared.store().PolicyHistory, c.Shared.store().LastAdmitted
 	}

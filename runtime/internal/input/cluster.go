@@ -34,8 +34,8 @@ type Cluster struct {
 	assume.Installation
 }
 
-// under lays each revision over the objects of the cluster.
-func (c *Cluster) under(ctx context.Context, revisions []*snapshot.Snapshot) ([]*snapshot.Snapshot, error) {
+// under returns the objects of the cluster, and each revision laid over them.
+func (c *Cluster) under(ctx context.Context, revisions []*snapshot.Snapshot) (*snapshot.Snapshot, []*snapshot.Snapshot, error) {
 	if c.Configure != nil {
 		namespaces := []string{c.DefaultNamespace}
 		for _, o := range objects.Of(revisions...) {
@@ -43,35 +43,35 @@ func (c *Cluster) under(ctx context.Context, revisions []*snapshot.Snapshot) ([]
 		}
 		slices.Sort(namespaces)
 		if err := c.Configure(ctx, c, slices.Compact(namespaces)); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
-	out, err := c.read(ctx, revisions, nil)
+	live, out, err := c.read(ctx, revisions, nil)
 	var extra []snapshot.GroupKind
 	for _, s := range out {
 		kinds, err := c.ExtraKinds(ctx, s)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		extra = append(extra, kinds...)
 	}
 	if err == nil && c.UnknownPolicies {
 		kinds, err := c.unknownPolicyKinds(ctx)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		extra = append(extra, kinds...)
 	}
 	if c.Pods = c.Namespace == "" && slices.ContainsFunc(out, c.HasTenants); c.Pods || len(extra) > 0 {
 		return c.read(ctx, revisions, extra)
 	}
-	return out, err
+	return live, out, err
 }
 
-func (c *Cluster) read(ctx context.Context, revisions []*snapshot.Snapshot, extra []snapshot.GroupKind) (out []*snapshot.Snapshot, err error) {
-	live, err := kube.List(ctx, c.Options, extra, objects.Of(revisions...))
+func (c *Cluster) read(ctx context.Context, revisions []*snapshot.Snapshot, extra []snapshot.GroupKind) (live *snapshot.Snapshot, out []*snapshot.Snapshot, err error) {
+	live, err = kube.List(ctx, c.Options, extra, objects.Of(revisions...))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	live = c.WithAssumptions(live, objects.Of(revisions...))
 	// New objects are younger than every existing one, whatever the local clock says.
@@ -84,7 +84,7 @@ func (c *Cluster) read(ctx context.Context, revisions []*snapshot.Snapshot, extr
 	for i, local := range revisions {
 		out = append(out, overlay(live, local, objects.Of(revisions[:i+1]...), now))
 	}
-	return out, nil
+	return live, out, nil
 }
 
 // overlay returns the cluster after the managed objects are replaced with the local ones.

@@ -130,6 +130,8 @@ type Revision struct {
 	Releases []classify.Release
 	// Unrendered has the objects that this or the previous revision lacks only because their source failed to render there.
 	Unrendered map[snapshot.Ref]bool
+	// Stored has the objects over which the revision is applied: those of the cluster, or of a review's base. It may be nil.
+	Stored *snapshot.Snapshot
 
 	options          Options
 	defaultNamespace string
@@ -206,8 +208,12 @@ func Load(ctx context.Context, o Options, revisions ...[]string) ([]*Revision, e
 		snapshots[i] = r.Snapshot
 	}
 	if o.Cluster != nil {
-		if snapshots, err = o.Cluster.under(ctx, snapshots); err != nil {
+		var live *snapshot.Snapshot
+		if live, snapshots, err = o.Cluster.under(ctx, snapshots); err != nil {
 			return nil, fmt.Errorf("reading the cluster: %w", err)
+		}
+		for _, r := range out {
+			r.Stored = live
 		}
 		if len(out) == 2 && len(out[0].Paths) == 0 { // the old side is the cluster alone
 			out[0].Unapplied = append(out[0].Unapplied, out[1].deployedSettings(ctx)...)

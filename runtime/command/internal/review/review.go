@@ -152,6 +152,9 @@ func (r *reviewer) review(ctx context.Context, paths [][]string) error {
 	}
 	r.bundled, r.report.Defaults = assumed.Bundled, append(r.report.Defaults, assumed.Defaults...)
 	r.report.Modules, r.report.MissingModules = assumed.ModuleNames(r.trustedModules)
+	for _, side := range sides {
+		side.Stored = sides[0].Snapshot
+	}
 	old, err := r.preview(ctx, r.trustedModules, sides[0])
 	if err != nil {
 		return err

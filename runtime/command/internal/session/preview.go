@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/policies"
+	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
@@ -66,6 +67,9 @@ func (sess *Session) Preview(ctx context.Context, c evaluate.Config, in *input.R
 			return nil, nil, err
 		}
 		defer end()
+		if in.Stored != nil && c.Point == policy.PointCLI { // An audit reports the results of the gateway.
+			c.Update = newUpdates(c, in).of
+		}
 		r, validating, err := sess.Evaluate(ctx, c, s, false)
 		if sess.modules != nil {
 			moduleKinds = sess.modules.Kinds()
