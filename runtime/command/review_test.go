@@ -171,7 +171,7 @@ func TestReviewTakesRulesFromTheBaseBranch(t *testing.T) {
 			want: []string{"added: modules/a.wasm", "CH-FILE-503"}},
 		{name: "broken Wasm module", base: fileTexts{"modules/a.wasm": "invalid"}, args: "base --modules modules", exit: exitErrors, want: []string{"\nmodules/a.wasm: error"}},
 		{name: "Tenant", change: fileTexts{"base/tenant.yaml": yamlObject("chancery.dev/v1alpha1", "Tenant", "name: blog, namespace: default", "spec: {owner: blog, namespaces: [blog]}")},
-			want: []string{"Changed rules\nadded: Tenant/"}},
+			exit: exitErrors, want: []string{"Rules that may loosen\nadded: Tenant/"}},
 	})
 }
 

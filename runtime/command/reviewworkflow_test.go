@@ -222,7 +222,11 @@ func TestActionNeedsAMembersApprovalOfTheHeadCommit(t *testing.T) {
 			a.run(t, nil, c.failed, "access widens")
 		})
 	}
+	writeTexts(t, fileTexts{"base/tenant.yaml": yamlObject(chanceryV1alpha1, "Tenant", "name: blog", "spec: {owner: o, namespaces: [blog]}")})
+	setReviews("")
+	a.run(t, fileTexts{"fail-on": "rules"}, 1, "rules may loosen")
 	setReviews(approval)
+	a.run(t, nil, 0, "rules may loosen")
 	writeTexts(t, fileTexts{"base/broken.yaml": brokenMapping})
 	a.run(t, nil, 1, "1 new error")
 	a.run(t, fileTexts{"fail-on": "access"}, 0, "Approved by member")

@@ -1,13 +1,13 @@
 name: Chancery review
-description: Reviews a pull request for wider access and new errors, and posts the report as a comment.
+description: Reviews a pull request for wider access, looser rules and new errors, and posts the report as a comment.
 
 inputs:
   paths:
     description: The paths to review, one on each line. The default is the whole repository.
     default: ""
   fail-on:
-    description: The checks that fail the job, or none. An approval removes access and gaps.
-    default: access,errors,tests,gaps
+    description: The checks that fail the job, or none. An approval removes access, rules and gaps.
+    default: access,rules,errors,tests,gaps
   args:
     description: Further arguments of chancery review, one on each line, such as --tests=tests.
     default: ""

@@ -68,7 +68,7 @@ step_review() {
   mapfile -t args < <(grep . <<<"$ARGS")
   mapfile -t paths < <(grep . <<<"$PATHS")
   if [ -e "$work/approval" ] && [ -n "$checks" ]; then
-    checks=$(tr , '\n' <<<"$checks" | sed '/^access$/d; /^gaps$/d' | paste -sd,)
+    checks=$(tr , '\n' <<<"$checks" | sed '/^access$/d; /^rules$/d; /^gaps$/d' | paste -sd,)
     checks=${checks:-none}
   fi
   "$work/chancery" review --base "origin/$GITHUB_BASE_REF" --fail-on "$checks" \

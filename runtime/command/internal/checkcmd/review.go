@@ -39,8 +39,8 @@ chancery.yaml, --policies and --modules come from the tip of REF, so that a chan
 Unless they are set, review follows Flux and Argo CD, assumes the chart's installation, adopts the classes of other
 gateways, and loads their Wasm modules from the directory "modules" beside the executable.
 
-Exit codes: 1 access widens, there is a new error, or a test fails; otherwise 2 if an edit is not compared, a test is
-undecided, or missing input hides all routes.`,
+Exit codes: 1 access widens, a policy, exception or Tenant may loosen, there is a new error, or a test fails;
+otherwise 2 if an edit is not compared, a test is undecided, or missing input hides all routes.`,
 		Example: `  chancery review --base origin/main
   chancery review --base origin/main --render 'helmfile template'
   chancery review --base HEAD manifests/               # the changes that are not committed

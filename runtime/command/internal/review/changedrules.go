@@ -1,6 +1,7 @@
 package review
 
 import (
+	"cmp"
 	"context"
 	"io/fs"
 	"maps"
@@ -8,19 +9,18 @@ import (
 	"slices"
 	"strings"
 
-	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/compare"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/rulediff"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
 	"github.com/chancery-gateway/chancery/runtime/internal/modules"
 	"github.com/chancery-gateway/chancery/runtime/internal/preview"
-	"github.com/chancery-gateway/chancery/snapshot"
 )
 
 // addRuleFiles lists the edits of the files in the paths.
 func (r *reviewer) addRuleFiles(ctx context.Context, paths ...string) {
-	rules := append(r.report.Rules, r.changedFiles(ctx, paths...)...)
-	slices.SortFunc(rules, func(a, b compare.Change) int { return strings.Compare(a.Name, b.Name) })
-	r.report.Rules = slices.Compact(rules)
+	rules := append(r.report.Rules, onlyListed(r.changedFiles(ctx, paths...))...)
+	slices.SortFunc(rules, func(a, b rulediff.Change) int { return strings.Compare(a.Name, b.Name) })
+	r.report.Rules = union(nil, rules)
 }
 
 // changedFiles returns the files in the paths that differ between the merge base and the working tree.
@@ -49,18 +49,74 @@ func digestsOf(root, path string) map[string]string {
 	return digests
 }
 
-// addRuleObjects lists the edits of the objects that configure policies. Like all objects, they come from the change.
+// addRuleObjects lists the edits of the objects that configure policies and translators. Like all objects, they come from the change.
 func (r *reviewer) addRuleObjects(old, now *preview.Result) {
-	hashesOf := func(side *preview.Result) map[string]string {
+	sideOf := func(side *preview.Result) rulediff.Side {
+		return rulediff.Side{Admitter: side.Admitter, Objects: side.Input.Snapshot, Admitted: side.Admitted, Diagnostics: side.Diagnostics}
+	}
+	translatorsOf := func(side *preview.Result) map[string]string {
 		hashes := map[string]string{}
-		for _, kind := range []snapshot.GroupKind{policy.KindPolicy, policy.KindException, policy.KindTenant, modules.KindTranslator} {
-			for o := range side.Input.List(kind) {
-				hashes[o.Ref.String()] = o.Hash.String()
-			}
+		for o := range side.Input.List(modules.KindTranslator) {
+			hashes[o.Ref.String()] = o.Hash.String()
 		}
 		return hashes
 	}
-	r.report.Rules = append(r.report.Rules, changesBetween(hashesOf(old), hashesOf(now))...)
+	r.report.Rules = append(r.report.Rules, rulediff.Compare(sideOf(old), sideOf(now))...)
+	r.report.Rules = append(r.report.Rules, onlyListed(changesBetween(translatorsOf(old), translatorsOf(now)))...)
+}
+
+// rulesToApprove returns the items of the changes that fail the check "rules".
+func (r *Report) rulesToApprove() []item {
+	return itemsOf(slices.DeleteFunc(slices.Clone(r.Rules), needsNoApproval), ruleItem)
+}
+
+// otherRules returns the items of the changes that are only listed.
+func (r *Report) otherRules() []item {
+	return itemsOf(slices.DeleteFunc(slices.Clone(r.Rules), needsApproval), ruleItem)
+}
+
+func needsApproval(c rulediff.Change) bool   { return len(c.NeedsApproval) > 0 }
+func needsNoApproval(c rulediff.Change) bool { return !needsApproval(c) }
+
+// ruleItem starts with the reasons for an approval, because a comment cuts the end of a long item.
+func ruleItem(c rulediff.Change) item {
+	lines := []string{c.Change + ": " + c.Name}
+	for _, reason := range c.NeedsApproval {
+		lines = append(lines, "needs approval: "+reason)
+	}
+	for _, f := range c.Fields {
+		lines = append(lines, fieldLine(c, f))
+	}
+	if len(c.Waived) > 0 {
+		lines = append(lines, "newly waives: "+firstNames(c.Waived))
+	}
+	if len(c.Denied) > 0 {
+		lines = append(lines, "newly denies: "+firstNames(c.Denied))
+	}
+	return item{text: strings.Join(lines, "\n"), position: c.Position, names: []string{c.Name}}
+}
+
+func fieldLine(c rulediff.Change, f rulediff.Field) string {
+	switch {
+	case f.IsHidden:
+		return f.Name + ": (value not shown)"
+	case c.Change == compare.Added && f.Before == "":
+		return f.Name + ": " + f.After
+	}
+	return f.Name + ": " + cmp.Or(f.Before, "(unset)") + " -> " + cmp.Or(f.After, "(unset)")
+}
+
+func firstNames(names []string) string {
+	shown := names[:min(len(names), maxRoutes)]
+	return strings.TrimSpace(strings.Join(shown, ", ") + "\n" + omitted(len(names)-len(shown)))
+}
+
+// onlyListed converts the changes of files and Translators, which need no approval.
+func onlyListed(changes []compare.Change) (rules []rulediff.Change) {
+	for _, c := range changes {
+		rules = append(rules, rulediff.Change{Change: c.Change, Name: c.Name})
+	}
+	return rules
 }
 
 // changesBetween compares two maps from names to digests.

@@ -164,6 +164,7 @@ func (r *Report) commentSections(unreadable []item) []section {
 	}
 	all := []section{
 		{title: "Access that widens", items: each(func(r *Report) []item { return routesOf(r).widenings })},
+		{title: "Rules that may loosen", items: list((*Report).rulesToApprove)},
 		{title: "Hosts without a route", items: each(func(r *Report) []item { return routesOf(r).offline })},
 		{title: "Moved routes", items: each(func(r *Report) []item { return routesOf(r).moves })},
 		{title: "New errors and denials", items: list(func(r *Report) []item { return itemsOf(r.Errors, diagnosticItem) })},
@@ -171,7 +172,7 @@ func (r *Report) commentSections(unreadable []item) []section {
 		{title: "Not compared", items: list((*Report).uncomparedEdits)},
 		{title: "Not compared, but accepted in advance", items: list(func(r *Report) []item { return itemsOf(r.AcceptedGaps, acceptedItem) }), limit: maxWarnings},
 		{title: "New paths", items: each(func(r *Report) []item { return itemsOf(access.Briefs(r.Access.NewRoutes), newPathItem) })},
-		{title: "Changed rules", items: list(func(r *Report) []item { return itemsOf(r.Rules, ruleItem) })},
+		{title: "Changed rules", items: list((*Report).otherRules)},
 		{title: "Changed settings", items: each(func(r *Report) []item { return routesOf(r).settings })},
 		{title: "Changed routes", items: each((*Report).changedRoutes)},
 		{title: "New warnings", items: list((*Report).warnings), limit: maxWarnings},

@@ -12,6 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/compare"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/routetest"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/rulediff"
 	"github.com/chancery-gateway/chancery/runtime/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/redact"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
@@ -130,12 +131,13 @@ func (r *Report) allSections() []section {
 	}
 	return []section{
 		{title: "Access that widens", items: r.inEnvironments((*Report).widenings), fails: true},
+		{title: "Rules that may loosen", items: r.rulesToApprove(), fails: true},
 		{title: "New errors and denials", items: itemsOf(r.Errors, diagnosticItem), fails: true},
 		{title: "Failed route tests", items: itemsOf(r.TestFailures, testItem), fails: true},
 		{title: "Not compared", items: append(itemsOf(r.Gaps, gapItem), r.whyNoneChecked()...), fails: true},
 		{title: "Accepted gaps that the change touches", items: itemsOf(r.AcceptedGaps, acceptedItem), limit: maxWarnings},
 		{title: "New paths", items: r.newPaths()},
-		{title: "Changed rules", items: itemsOf(r.Rules, ruleItem)},
+		{title: "Changed rules", items: r.otherRules()},
 		{title: "Changed settings", items: r.inEnvironments((*Report).changedSettings), limit: plan.MaxParagraphs},
 		{title: "Changed routes", items: r.inEnvironments((*Report).changedRoutes), limit: routeLimit},
 		{title: "New warnings", items: r.warnings(), limit: warningLimit},
@@ -249,7 +251,7 @@ type reportDocument struct {
 	Gaps           findings                       `json:"gaps"`
 	AcceptedGaps   findings                       `json:"acceptedGaps"`
 	BrokenCharts   []string                       `json:"brokenCharts,omitempty"`
-	Rules          []compare.Change               `json:"rules"`
+	Rules          []located[rulediff.Change]     `json:"rules"`
 	Routes         []located[preview.RouteChange] `json:"routes"`
 	Settings       []located[plan.Change]         `json:"settings"`
 	RouteCounts    preview.RouteCounts            `json:"routeCounts"`
@@ -293,9 +295,10 @@ func (r *Report) document() reportDocument {
 		AcceptedGaps: list(func(r *Report) []snapshot.Diagnostic { return r.AcceptedGaps }),
 		Warnings:     list(func(r *Report) []snapshot.Diagnostic { return r.Warnings }),
 		Routes:       locate(r, func(r *Report) []preview.RouteChange { return r.Routes }),
+		Rules:        locate(r, func(r *Report) []rulediff.Change { return r.Rules }),
 		Settings:     locate(r, func(r *Report) []plan.Change { return r.Settings }),
 
-		Tests: r.Tests, Rules: notNull(r.Rules), Existing: r.Existing, RouteCounts: r.RouteCounts, BrokenCharts: r.BrokenCharts,
+		Tests: r.Tests, Existing: r.Existing, RouteCounts: r.RouteCounts, BrokenCharts: r.BrokenCharts,
 		Defaults: notNull(r.Defaults), Modules: notNull(r.Modules), MissingModules: notNull(r.MissingModules), Summary: r.Summary,
 	}
 	if len(r.Environments) > 1 {

@@ -11,7 +11,6 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/discover"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
-	"github.com/chancery-gateway/chancery/runtime/internal/analysis/compare"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/redact"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/report"
@@ -53,8 +52,6 @@ func testItem(d snapshot.Diagnostic) item {
 func acceptedItem(d snapshot.Diagnostic) item {
 	return item{text: cmp.Or(d.Object.String(), d.Position.File, d.Code.ID) + ": " + d.Message, names: namesOf(d.Object, nil)}
 }
-
-func ruleItem(c compare.Change) item { return item{text: c.Change + ": " + c.Name} }
 
 // widening places a change at the edited object, or at the route if that object is removed.
 func (r *Report) widening(d access.Description) item {

@@ -8,16 +8,16 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
-	"github.com/chancery-gateway/chancery/runtime/internal/analysis/compare"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/routetest"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/rulediff"
 	"github.com/chancery-gateway/chancery/runtime/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
 // Checks are the values of --fail-on, apart from "none".
-var Checks = []string{"access", "errors", "tests", "gaps"}
+var Checks = []string{"access", "rules", "errors", "tests", "gaps"}
 
 // Report is the result of a review.
 type Report struct {
@@ -31,7 +31,7 @@ type Report struct {
 	BrokenCharts []string
 	// Tests is nil without --tests.
 	Tests       *routetest.Summary
-	Rules       []compare.Change
+	Rules       []rulediff.Change
 	Settings    []plan.Change
 	LostHosts   []plan.LostHost
 	Routes      []preview.RouteChange
@@ -80,6 +80,9 @@ func (r *Report) failures() (all []failure) {
 		all = append(all, failure{"access", cli.ExitErrors, "access widens"})
 	} else if r.Access.Widens {
 		all = append(all, failure{"access", cli.ExitErrors, "access may widen"})
+	}
+	if slices.ContainsFunc(r.Rules, needsApproval) {
+		all = append(all, failure{"rules", cli.ExitErrors, "rules may loosen"})
 	}
 	tests := cmp.Or(r.Tests, &routetest.Summary{})
 	add("errors", cli.ExitErrors, len(r.Errors), "new error")
@@ -180,6 +183,7 @@ func (r *Report) whyNoneCompared() string {
 // nextSteps has a step for each check that the author of a pull request can take. Only the workflow can pass a flag.
 var nextSteps = map[string]string{
 	"access": "If the wider access is intended, ask the platform team for an approval. Otherwise, undo its cause.",
+	"rules":  "If the changed rules are intended, ask the platform team for an approval. Otherwise, undo those edits.",
 	"errors": "Fix the errors above, and push again.",
 	"tests":  "Fix the routes or their tests, and push again.",
 	"gaps":   "Ask the platform team to read and approve the edits that are not compared.",
@@ -193,7 +197,7 @@ func (r *Report) nextStep() string {
 	}
 	// An approval is for one commit, so the fixes come first.
 	step := "Check that the changes above are intended. They do not block the merge."
-	for _, check := range []string{"errors", "tests", "access", "gaps"} {
+	for _, check := range []string{"errors", "tests", "access", "rules", "gaps"} {
 		hasFailed := slices.ContainsFunc(failures, func(f failure) bool { return f.check == check })
 		if hasFailed && slices.Contains(r.FailOn, check) {
 			step = nextSteps[check]

@@ -109,6 +109,9 @@ func (r *reviewer) relocateReport() {
 	for i, change := range out.Access.Changes {
 		out.Access.Changes[i].Message = r.replaceTrees(change.Message, "")
 	}
+	for i, change := range out.Rules {
+		out.Rules[i].Position.File = r.shownPath(change.Position.File)
+	}
 	for i, change := range out.Settings {
 		out.Settings[i].Source.Position = r.shownPath(change.Source.Position)
 	}
