@@ -80,9 +80,6 @@ func (a *Admitter) Violations(r snapshot.Ref, policy string) (out []Violation) {
 	return out
 }
 
-// Tenants returns the Tenants of the last Admit, or nil. It is safe for concurrent use.
-func (a *Admitter) Tenants() *api.Tenancy { return a.tenants.Load() }
-
 // TenantOwner returns spec.owner of a namespace's Tenant, or "". It is safe for concurrent use, and a may be nil.
 func (a *Admitter) TenantOwner(namespace string) string {
 	if t := a.tenantOf(namespace); t != nil {

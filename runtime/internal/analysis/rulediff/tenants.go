@@ -40,7 +40,7 @@ var loosenings = map[string]func(old, now *api.TenantSpec) string{
 // tenantsByName returns copies whose spec.namespaces also has the namespaces that the selector finds.
 func tenantsByName(side Side) map[string]*api.Tenant {
 	byName := map[string]*api.Tenant{}
-	all := side.Admitter.Tenants()
+	all := side.Admitter.Tenancy()
 	if all == nil {
 		return byName
 	}
