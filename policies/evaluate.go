@@ -191,7 +191,7 @@ func (ps *policyState) scopeOf(o *snapshot.Object) inputScope {
 // tenantInput returns input.tenant. Without a Tenant its lists are empty instead of null, so rules can treat both cases alike.
 func (ps *policyState) tenantInput(name, namespace string) map[string]any {
 	owner := ""
-	namespaces, hosts := []string{}, []string{}
+	namespaces, hosts, except := []string{}, []string{}, []string{}
 	paths := []tenancy.Path{}
 	limits := map[string]int{}
 	if t := ps.tenancy.Of(namespace); t != nil {
@@ -199,9 +199,10 @@ func (ps *policyState) tenantInput(name, namespace string) map[string]any {
 		namespaces = ps.tenancy.Namespaces(name)
 		hosts = nonNil(t.Spec.Hosts)
 		paths = append(paths, t.Spec.Paths...)
+		except = nonNil(t.Spec.Except)
 		limits = t.Spec.Limits
 	}
-	return map[string]any{"name": name, "owner": owner, "namespaces": namespaces, "hosts": hosts, "paths": paths, "limits": limits}
+	return map[string]any{"name": name, "owner": owner, "namespaces": namespaces, "hosts": hosts, "paths": paths, "except": except, "limits": limits}
 }
 
 // sharedTerm converts a value to an OPA term that many evaluations use, and returns it with a fingerprint of its content.

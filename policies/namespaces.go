@@ -32,7 +32,7 @@ func (ps *policyState) changesTenant(c snapshot.Change) bool {
 func digestOfTenants(all *api.Tenancy) string {
 	var b strings.Builder
 	for _, t := range all.All() {
-		fmt.Fprintln(&b, t.Object.Name, t.Object.Hash, t.Spec.Hosts, t.Spec.Paths)
+		fmt.Fprintln(&b, t.Object.Name, t.Object.Hash, t.Spec.Hosts, t.Spec.Paths, t.Spec.Except)
 	}
 	return b.String()
 }

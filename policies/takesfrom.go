@@ -17,6 +17,11 @@ type routeOwners struct {
 	admitted *snapshot.Snapshot
 }
 
+func (r routeOwners) Confined(namespace string) bool {
+	grants := r.Grants()
+	return grants.Enforced() && grants.Owner(namespace).Tenant != nil
+}
+
 func (r routeOwners) Object(ref snapshot.Ref) *snapshot.Object {
 	return r.admitted.Get(ref.GroupKind(), ref.Namespace, ref.Name)
 }

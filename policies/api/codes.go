@@ -18,13 +18,15 @@ var (
 			"except that an invalid entry of a Tenant grants nothing, while the rest of the Tenant applies. While a Tenant's hosts, paths "+
 			"or ports has an invalid entry, Chancery holds the entries that the same edit removed from that list, so that a typo does not "+
 			"release them to other namespaces. A removed entry stays granted if it differs from the invalid one only in case, "+
-			"punctuation, scheme or port. Any other is reserved for the platform, unless another Tenant lists it.",
+			"punctuation, scheme or port. Any other is reserved for the platform, unless another Tenant lists it. While except "+
+			"has an invalid entry, the previous exceptions stay, and so does an entry that is only misspelled in those ways.",
 		"Correct the value as described in the message.")
 	codeOverlap = snapshot.Notice.Code("CH-POLICY-003", "Overlapping Tenants",
 		"Two Tenants list the same namespace, host, path or port. The older Tenant takes precedence. A newer Tenant "+
 			"loses a whole wildcard host that covers an older Tenant's host. The admission webhook rejects the edit that "+
 			"adds the overlap, whichever Tenant is older.",
-		"Assign each namespace and hostname to one Tenant.")
+		"Assign each namespace and hostname to one Tenant. To give a part of a host or wildcard to another Tenant, list that part in "+
+			"spec.except of the wider Tenant.")
 	codeExpiry = snapshot.Notice.Code("CH-POLICY-004", "Invalid exception expiry",
 		"The expires field of a PolicyException is missing or is not a valid timestamp.",
 		"Set spec.expires to a time such as 2026-12-31T00:00:00Z.")

@@ -104,6 +104,7 @@ var definitions = []definition{
 				"must be a lower-case name such as shop.example.com or *.shop.example.com")}, "maxLength", maxHost),
 			"limits{}": {"minimum": 0}, "ports[]": {"minimum": 1, "maximum": 65535},
 			"paths[]": {"required": []any{"host", "prefix"}}, "paths[].host": {"pattern": exactHost.String()}, "paths[].prefix": {"pattern": pathPrefix.String()},
+			"except[]":  {"pattern": exceptEntry.String()},
 			"secrets[]": {"pattern": objectGrant.String()}, "backends[]": {"pattern": backendGrant.String()}, "gateways[]": {"pattern": objectGrant.String()},
 			"infrastructure.labels[]": {"pattern": metadataGrant.String()}, "infrastructure.annotations[]": {"pattern": metadataGrant.String()},
 		},

@@ -61,6 +61,7 @@ var descriptions = map[string]map[string]string{
 		"namespaceSelector":           "Labels that select the tenant's namespaces, such as {team: shop}, without matchLabels.",
 		"gateways":                    "If set, the tenant's routes are served only on these Gateways, as namespace/name or namespace/*. Its Mappings and Ingresses are rejected.",
 		"hosts":                       "Hostnames that the tenant may use. *.example.com covers all subdomains.",
+		"except":                      "Hosts, wildcards and paths, such as www.example.com/blog, inside hosts and paths that the tenant does not have. Another Tenant may list them.",
 		"paths":                       "Path prefixes that the tenant may use on shared hosts.",
 		"paths[].host":                "Exact name of the shared host.",
 		"paths[].prefix":              "One or more path segments, such as /shop.",

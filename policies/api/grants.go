@@ -66,6 +66,10 @@ func (w *World) checkGrants(t *Tenant) {
 		check(exactHost.MatchString(p.Host), "spec.paths[%d].host", i, p.Host, "an exact lower-case name such as api.example.com")
 		check(pathPrefix.MatchString(p.Prefix), "spec.paths[%d].prefix", i, p.Prefix, "a plain path such as /shop; spec.hosts grants a whole host")
 	}
+	for _, e := range t.Spec.exceptionErrors() {
+		w.fail(t.Object, codeValue, e.path, e.message, e.help)
+		w.Findings[len(w.Findings)-1].EntryOnly = true
+	}
 	for i, name := range t.Spec.Secrets {
 		check(objectGrant.MatchString(name), "spec.secrets[%d]", i, name, "namespace/name or namespace/*")
 	}
@@ -89,11 +93,14 @@ func (w *World) checkGrants(t *Tenant) {
 
 // Retain returns t with the hosts, paths and ports of previous that an invalid entry may have replaced, and lists them. They must
 // not become free for other namespaces. Those that an invalid entry misspells stay granted, and the others only stay reserved.
+// The previous exceptions stay too.
 func (t *Tenant) Retain(previous *Tenant) (_ *Tenant, retained []string) {
 	out, old := *t, &previous.Spec
 	out.Spec.Hosts, out.reserved.Hosts = retain(t.Spec.Hosts, old.Hosts, validHost, &retained)
 	out.Spec.Paths, out.reserved.Paths = retain(t.Spec.Paths, old.Paths, validPath, &retained)
 	out.Spec.Ports, out.reserved.Ports = retain(t.Spec.Ports, old.Ports, validPort, &retained)
+	out.Spec.Except = t.Spec.retainExceptions(old, &retained)
+	out.reserved.Except = old.Exceptions()
 	return &out, retained
 }
 
@@ -121,22 +128,51 @@ func retain[T comparable](list, previous []T, valid func(T) bool, retained *[]st
 	return granted, reserved
 }
 
-// addGrants removes the paths and ports that an older tenant has, and the invalid ones.
-func (t *Tenancy) addGrants(one *Tenant, lost func(path, format string, args ...any)) {
-	paths, ports := one.Spec.Paths, one.Spec.Ports
-	one.Spec.Paths, one.Spec.Ports = nil, nil
-	for i, p := range paths {
+// addHostsAndPaths removes the hosts and paths that an older tenant has, the invalid ones, and the exceptions without an effect.
+func (t *Tenancy) addHostsAndPaths(one *Tenant) {
+	written := one.Spec
+	exceptions := effectiveExceptions(written.grants(), written.Exceptions())
+	excepted := scopeSet(exceptions)
+	lost := func(field string, p tenancy.Path, older heldGrant, message string) {
+		t.Findings = append(t.Findings, one.Object.About(snapshot.Error, codeOverlap, field, message, overlapHelp(heldGrant{p, one}, older)))
+	}
+	one.writtenHosts = len(written.Hosts) + len(written.Paths)
+	one.Spec.Hosts, one.Spec.Paths, one.Spec.Except = nil, nil, nil
+	hosts := map[string]bool{}
+	for i, host := range written.Hosts {
+		p := tenancy.Path{Host: canonicalHost(host)}
+		if !validHost(p.Host) || excepted[scopeOf(p)] {
+			continue
+		}
+		if older, isTaken := t.grants.overlapping(p, excepted); isTaken {
+			lost(fmt.Sprintf("spec.hosts[%d]", i), p, older, fmt.Sprintf("hostnames matching %q already belong to %s (%q)", p, older.tenant.Object.Ref, older.Path))
+			continue
+		}
+		one.Spec.Hosts = append(one.Spec.Hosts, p.Host)
+		hosts[p.Host] = true
+	}
+	for i, p := range written.Paths {
 		if !validPath(p) {
 			continue
 		}
 		p.Prefix = strings.TrimSuffix(p.Prefix, "/")
-		older := t.grants.candidates(pathScopes(p))
-		if at := slices.IndexFunc(older, func(other *Tenant) bool { return other.Spec.overlaps(p) }); at >= 0 {
-			lost(fmt.Sprintf("spec.paths[%d]", i), "%s%s overlaps with the grant of %s", p.Host, p.Prefix, older[at].Object.Ref)
-		} else if !one.Spec.includes(p) {
+		switch older, isTaken := t.grants.overlapping(p, excepted); {
+		case excepted[scopeOf(p)]:
+		case isTaken:
+			lost(fmt.Sprintf("spec.paths[%d]", i), p, older, fmt.Sprintf("%s overlaps with the grant of %s", p, older.tenant.Object.Ref))
+		case !isInside(p, hosts, excepted) && !slices.Contains(one.Spec.Paths, p):
 			one.Spec.Paths = append(one.Spec.Paths, p)
 		}
 	}
+	for _, e := range effectiveExceptions(one.Spec.grants(), exceptions) { // A lost grant takes its exceptions with it.
+		one.Spec.Except = append(one.Spec.Except, e.String())
+	}
+}
+
+// addGrants removes the ports that an older tenant has, and the invalid ones.
+func (t *Tenancy) addGrants(one *Tenant, lost func(path, format string, args ...any)) {
+	ports := one.Spec.Ports
+	one.Spec.Ports = nil
 	for i, port := range ports {
 		if other := t.ports[port]; other != nil {
 			lost(fmt.Sprintf("spec.ports[%d]", i), "port %d already belongs to %s", port, other.Object.Ref)
@@ -159,18 +195,6 @@ func (t *Tenancy) CheckBackends(clusterDomain string) (found []snapshot.Diagnost
 		}
 	}
 	return found
-}
-
-func (s *TenantSpec) includes(p tenancy.Path) bool {
-	return slices.Contains(s.Paths, p) || slices.ContainsFunc(s.Hosts, func(host string) bool { return HostCovers(host, p.Host) })
-}
-
-// overlaps ignores the case of paths, as some backends do.
-func (s *TenantSpec) overlaps(p tenancy.Path) bool {
-	return s.includes(p) || slices.ContainsFunc(s.Paths, func(own tenancy.Path) bool {
-		a, b := strings.ToLower(own.Prefix)+"/", strings.ToLower(p.Prefix)+"/"
-		return own.Host == p.Host && (strings.HasPrefix(a, b) || strings.HasPrefix(b, a))
-	})
 }
 
 // checkLimits warns about a limit for a misspelled kind. Other unknown kinds may be those of a Wasm module.
@@ -199,15 +223,18 @@ func (t *Tenancy) Grants(mode tenancy.Mode, platformNamespaces []string) *tenanc
 			return !exactHost.MatchString(strings.TrimPrefix(host, "*."))
 		})
 		tenants = append(tenants, &tenancy.Tenant{Name: one.Object.Name, Namespaces: t.Namespaces(one.Object.Name), Hosts: slices.Compact(hosts),
+			Except:           s.Exceptions(),
 			HasRejectedHosts: len(hosts)+len(s.Paths) < one.writtenHosts,
 			Paths:            s.Paths, Ports: s.Ports, Secrets: filter(s.Secrets, objectGrant.MatchString), Backends: filter(s.Backends, validBackend), Limits: s.Limits,
 			MaxRouteSize: s.MaxRouteSize, MaxBufferedBytes: s.MaxBufferedBytes,
 			Gateways: filter(s.Gateways, objectGrant.MatchString), Infrastructure: s.Infrastructure}) // an invalid entry matches no valid key
 		reserved := one.reserved
+		excepted := scopeSet(reserved.Except)
 		reserved.Name, reserved.Hosts = one.Object.Name, filter(reserved.Hosts, func(host string) bool {
-			owner, _ := t.holder(host)
-			return owner == nil
+			_, isTaken := t.grants.overlapping(tenancy.Path{Host: host}, excepted)
+			return !isTaken
 		})
+		reserved.Except = effectiveExceptions(reserved.HostsAndPaths(), reserved.Except)
 		reservations = append(reservations, &reserved)
 	}
 	if len(tenants) == 0 && mode != tenancy.Strict {

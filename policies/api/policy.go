@@ -203,6 +203,8 @@ type TenantSpec struct {
 	Hosts []string `json:"hosts,omitzero"`
 	// Paths are the tenant's prefixes on hosts that several tenants share.
 	Paths []tenancy.Path `json:"paths,omitzero"`
+	// Except are the hosts, wildcards and paths ("www.example.com/blog") inside Hosts and Paths that the tenant does not have.
+	Except []string `json:"except,omitzero"`
 	// Ports are reserved for the tenant's own listeners and TCP routes.
 	Ports []int `json:"ports,omitzero"`
 	// Secrets and Backends grant Secrets and Services in other namespaces, as "namespace/name" or "namespace/*".

@@ -152,6 +152,8 @@ func salvageTenant(o *snapshot.Object, document string) TenantSpec {
 	if document != "" {
 		s.Namespaces = appendNamespaces(s.Namespaces, document)
 	}
+	s.Except = appendExceptions(s.Except, string(o.Raw))
+	s.Except = appendExceptions(s.Except, document)
 	limitsGateways := gatewaysField.Match(o.Raw) || gatewaysField.MatchString(comment.ReplaceAllString(document, ""))
 	if limitsGateways && s.Gateways == nil {
 		s.Gateways = []string{} // an unreadable list must not allow every Gateway

@@ -57,7 +57,8 @@ func TestTenantGetsOnlyValidAndDistinctGrants(t *testing.T) {
 	testenv.Equal(t, "limits", messages(got.Findings),
 		`spec.limits.Mapings: "Mapings" is not a built-in kind; spec.limits.maxRouteSize: "maxRouteSize" is not a built-in kind`)
 	testenv.Equal(t, "backends", messages(got.CheckBackends("")), `spec.backends[0]: "db.shop.svc" is a DNS name, which does not grant a Service`)
-	testenv.Equal(t, "same prefix on another host overlaps", spec.overlaps(tenancy.Path{Host: "c.test", Prefix: "/shop"}), false)
+	_, overlaps := got.grants.overlapping(tenancy.Path{Host: "c.test", Prefix: "/shop"}, nil)
+	testenv.Equal(t, "same prefix on another host overlaps", overlaps, false)
 }
 
 func TestOverlapNamesTheFirstTenantByName(t *testing.T) {

@@ -80,7 +80,8 @@ func New(t *api.Tenancy) *Index {
 }
 
 func (x *Index) tenant(t *api.Tenant) ast.Value {
-	return object("owner", t.Spec.Owner, "namespaces", x.tenancy.Namespaces(t.Object.Name), "hosts", slices.Clone(t.Spec.Hosts), "limits", t.Spec.Limits)
+	return object("owner", t.Spec.Owner, "namespaces", x.tenancy.Namespaces(t.Object.Name), "hosts", slices.Clone(t.Spec.Hosts),
+		"except", slices.Clone(t.Spec.Except), "limits", t.Spec.Limits)
 }
 
 // Reassign switches to a tenancy with the same Tenants and other namespaces, and returns the entries that may differ. moved must have

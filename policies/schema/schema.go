@@ -214,7 +214,7 @@ var operation = Schema{"type": "string", "enum": []any{"CREATE", "UPDATE"}}
 
 var namespace = object(Schema{"name": text, "labels": strMap, "annotations": strMap})
 
-var tenant = object(Schema{"name": text, "owner": text, "namespaces": array(text), "hosts": array(text),
+var tenant = object(Schema{"name": text, "owner": text, "namespaces": array(text), "hosts": array(text), "except": array(text),
 	"paths": array(object(Schema{"host": text, "prefix": text})), "limits": Schema{"type": "object", "additionalProperties": number}})
 
 var claim = object(Schema{"kind": text, "namespace": text, "name": text, "tenant": text, "created": text})
@@ -233,7 +233,7 @@ var Index = sync.OnceValue(func() Schema {
 		"ranks":       described(`"Kind/namespace/name" → rank by age among the tenant's objects of the kind, from 1`, table(number)),
 		"limit_ranks": described(`like ranks, but only among the objects that use up a limit of their Tenant`, table(number)),
 		"namespaces":  described("name → labels, annotations and tenant", table(object(Schema{"labels": strMap, "annotations": strMap, "tenant": text}))),
-		"tenants":     described("name → the Tenant", table(object(Schema{"owner": text, "namespaces": array(text), "hosts": array(text), "limits": table(number)}))),
+		"tenants":     described("name → the Tenant", table(object(Schema{"owner": text, "namespaces": array(text), "hosts": array(text), "except": array(text), "limits": table(number)}))),
 	})
 })
 

@@ -26,7 +26,7 @@ const (
 	Strict Mode = "strict"
 )
 
-// Path delegates a part of a shared host to a tenant.
+// Path delegates a part of a shared host to a tenant. Without a Prefix, it stands for a whole host or wildcard.
 type Path struct {
 	// Host is an exact name.
 	Host string `json:"host"`
@@ -63,6 +63,8 @@ type Tenant struct {
 	Hosts []string
 	// Paths have prefixes without a trailing slash.
 	Paths []Path
+	// Except are the parts of Hosts and Paths that the tenant does not have. Each is inside one of them, and equals none.
+	Except []Path
 	// HasRejectedHosts is set if Hosts or Paths lack an entry of the Tenant that has an error.
 	HasRejectedHosts bool
 	Ports            []int
@@ -115,6 +117,8 @@ type Grants struct {
 	hosts    map[string]*Tenant // nil for a shared host
 	ports    map[int]*Tenant
 	reserved hostIndex
+	// excepted holds the hosts and wildcards that are exceptions, and divided the patterns of which a part is one.
+	excepted, divided map[string]bool
 	// granted holds the namespaces of the Services in Backends.
 	granted map[string]bool
 	// unassigned is the owner of the namespaces that owners lacks.
@@ -123,7 +127,8 @@ type Grants struct {
 
 // New returns the grants of the tenants. A platform namespace keeps its authority even if a tenant lists it.
 func New(mode Mode, platformNamespaces []string, tenants []*Tenant) *Grants {
-	g := &Grants{Mode: mode, Tenants: tenants, owners: map[string]Owner{}, hosts: map[string]*Tenant{}, ports: map[int]*Tenant{}, granted: map[string]bool{}}
+	g := &Grants{Mode: mode, Tenants: tenants, owners: map[string]Owner{}, hosts: map[string]*Tenant{}, ports: map[int]*Tenant{}, granted: map[string]bool{},
+		excepted: map[string]bool{}, divided: map[string]bool{}}
 	for _, t := range tenants {
 		for _, namespace := range t.Namespaces {
 			g.owners[namespace] = Owner{Tenant: t}
@@ -133,6 +138,9 @@ func New(mode Mode, platformNamespaces []string, tenants []*Tenant) *Grants {
 		}
 		for _, host := range t.Hosts {
 			g.hosts[host] = t
+		}
+		for _, e := range t.Except {
+			g.addException(e)
 		}
 		for _, port := range t.Ports {
 			g.ports[port] = t
@@ -184,11 +192,16 @@ func (g *Grants) Mentions(namespace string) bool {
 func (g *Grants) Port(port int) *Tenant { return g.ports[port] }
 
 // Host reports whether every name of a lower-case host pattern is reserved, and returns its tenant. The tenant is nil for a
-// host that tenants share by path.
+// host that tenants share by path, for a pattern that contains an exception, and for an exception that no tenant has.
 func (g *Grants) Host(pattern string) (owner *Tenant, reserved bool) {
 	pattern = strings.TrimSuffix(pattern, ".")
 	for wider := range hostname.CoveringByLabel(pattern) {
-		if owner = g.hosts[wider]; owner != nil {
+		owner = g.hosts[wider]
+		switch {
+		case owner == nil && !g.excepted[wider]:
+		case g.divided[pattern]:
+			return nil, true
+		default:
 			return owner, true
 		}
 	}

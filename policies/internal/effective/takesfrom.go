@@ -21,6 +21,8 @@ type Owners interface {
 	Object(snapshot.Ref) *snapshot.Object
 	Tenant(namespace string) string
 	Platform(namespace string) bool
+	// Confined reports whether the routes of a namespace are limited to its tenant's grant.
+	Confined(namespace string) bool
 }
 
 // successor is a route of another object that would get some requests of a route, if that were deleted.
@@ -142,7 +144,9 @@ func (b *builder) otherRoutes(all []successor) []OtherRoute {
 		author := authorOf(o)
 		tenant := b.Owners.Tenant(author)
 		isSameTenant := tenant != "" && tenant == b.Owners.Tenant(authorOf(b.object))
-		if isSameTenant || author == authorOf(b.object) {
+		// No tenant gets another's requests. The search cannot see that a route for / excludes the exception /blog.
+		areIsolated := b.Owners.Confined(author) && b.Owners.Confined(authorOf(b.object))
+		if isSameTenant || areIsolated || author == authorOf(b.object) {
 			continue
 		}
 		annotations := once(b, s.object, func(parts *partSet) map[string]string {

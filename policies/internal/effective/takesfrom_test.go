@@ -27,6 +27,7 @@ func (sharedTenant) Tenant(namespace string) string {
 }
 
 func (sharedTenant) Platform(string) bool { return false }
+func (sharedTenant) Confined(string) bool { return false }
 
 func successorTracker() *Tracker {
 	tracker := NewTracker()

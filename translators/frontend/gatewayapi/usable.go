@@ -52,5 +52,8 @@ func servesTenant(grants *tenancy.Grants, t *tenancy.Tenant, l *gw.Listener) boo
 	overlaps := func(host string) bool { return hostname.Overlaps(name, host) }
 	// A TLSRoute takes a whole host, so a granted path is of no use there.
 	sharesHost := func(p tenancy.Path) bool { return l.Protocol != gw.TLSProtocolType && overlaps(p.Host) }
-	return slices.ContainsFunc(t.Hosts, overlaps) || slices.ContainsFunc(t.Paths, sharesHost)
+	// An exact name without an owner is shared, so the same holds for the rest of a host that has an exception.
+	isSharedPassthrough := l.Protocol == gw.TLSProtocolType && !hostname.IsWildcard(name)
+	hasHost := slices.ContainsFunc(t.Hosts, overlaps) && !t.Excepts(tenancy.Path{Host: name}) && !isSharedPassthrough
+	return hasHost || slices.ContainsFunc(t.Paths, sharesHost)
 }

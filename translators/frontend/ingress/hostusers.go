@@ -140,7 +140,11 @@ func mayRoute(grants *tenancy.Grants, namespace, host string) bool {
 		return true
 	}
 	tenant := grants.Owner(namespace).Tenant
-	return tenant != nil && slices.ContainsFunc(tenant.Paths, func(p tenancy.Path) bool { return p.Host == host })
+	if tenant == nil {
+		return false
+	}
+	hasPath := slices.ContainsFunc(tenant.Paths, func(p tenancy.Path) bool { return p.Host == host })
+	return hasPath || tenant.Has(tenancy.Path{Host: host})
 }
 
 // hostObstacle is the reason why a host is not added, and the other object that causes it, if any.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/compare"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/rulediff"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
 	"github.com/chancery-gateway/chancery/runtime/internal/modules"
 	"github.com/chancery-gateway/chancery/runtime/internal/preview"
@@ -61,7 +62,14 @@ func (r *reviewer) addRuleObjects(old, now *preview.Result) {
 		}
 		return hashes
 	}
-	r.report.Rules = append(r.report.Rules, rulediff.Compare(sideOf(old), sideOf(now))...)
+	changes := rulediff.Compare(sideOf(old), sideOf(now))
+	// A new exception only tightens its Tenant, but the team can lose its certificate or listener with it.
+	for _, d := range serving.StoppedByExceptions(old.Result, now.Result) {
+		if i := slices.IndexFunc(changes, func(c rulediff.Change) bool { return c.Name == d.Object.String() }); i >= 0 {
+			changes[i].NeedsApproval = append(changes[i].NeedsApproval, d.Message+"; "+d.Help)
+		}
+	}
+	r.report.Rules = append(r.report.Rules, changes...)
 	r.report.Rules = append(r.report.Rules, onlyListed(changesBetween(translatorsOf(old), translatorsOf(now)))...)
 }
 

@@ -425,6 +425,12 @@ spec:
                     pattern: ^[a-z0-9-]+/([*]|[a-z0-9.-]+)$|^[0-9a-f.:]+/[0-9]{1,3}$|^([*]|[a-z0-9_-]+)([.][a-z0-9_-]+)*[.][a-z0-9_-]*[a-z][a-z0-9_-]*$
                     type: string
                   type: array
+                except:
+                  description: Hosts, wildcards and paths, such as www.example.com/blog, inside hosts and paths that the tenant does not have. Another Tenant may list them.
+                  items:
+                    pattern: ^([*]([.][a-z0-9_-]+)+|[a-z0-9_-]+([.][a-z0-9_-]+)*((/[.]?[A-Za-z0-9_~-][A-Za-z0-9_.~-]*)+/?)?)$
+                    type: string
+                  type: array
                 gateways:
                   description: If set, the tenant's routes are served only on these Gateways, as namespace/name or namespace/*. Its Mappings and Ingresses are rejected.
                   items:

@@ -31,8 +31,12 @@ func (p *Predictor) isConfinedElsewhere(g input.Gap, t *simulator.Trace) bool {
 	return g.Object.IsRoute() || p.isPolicyForRoutes(g.Object)
 }
 
+func hostOf(t *simulator.Trace) string {
+	return strings.TrimSuffix(hostname.WithoutPort(strings.ToLower(t.Request.Host)), ".")
+}
+
 func coversHostOf(t *simulator.Trace) func(pattern string) bool {
-	host := strings.TrimSuffix(hostname.WithoutPort(strings.ToLower(t.Request.Host)), ".")
+	host := hostOf(t)
 	return func(pattern string) bool { return hostname.Covers(pattern, host) }
 }
 
@@ -43,14 +47,15 @@ func owns(tenant *tenancy.Tenant, t *simulator.Trace) bool {
 	hasPath := slices.ContainsFunc(tenant.Paths, func(path tenancy.Path) bool {
 		return covers(path.Host) && strings.HasPrefix(requested+"/", strings.TrimSuffix(path.Prefix, "/")+"/")
 	})
-	return hasPath || slices.ContainsFunc(tenant.Hosts, covers)
+	isGranted := hasPath || slices.ContainsFunc(tenant.Hosts, covers)
+	return isGranted && !tenant.Excepts(tenancy.Path{Host: hostOf(t), Prefix: requested})
 }
 
 // mayReceive reports whether the tenant's grant has the request's host or port.
 func mayReceive(tenant *tenancy.Tenant, t *simulator.Trace) bool {
 	covers := coversHostOf(t)
 	sharesHost := slices.ContainsFunc(tenant.Paths, func(path tenancy.Path) bool { return covers(path.Host) })
-	return sharesHost || slices.ContainsFunc(tenant.Hosts, covers) || slices.Contains(tenant.Ports, int(t.Request.Port))
+	return sharesHost || tenant.Has(tenancy.Path{Host: hostOf(t)}) || slices.Contains(tenant.Ports, int(t.Request.Port))
 }
 
 // isPolicyForRoutes reports whether an object is a RoutePolicy that targets only routes. The guards of a tenant's Gateway also apply

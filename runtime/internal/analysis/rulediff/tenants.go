@@ -76,6 +76,7 @@ func (c *comparison) compareTenants() {
 		}
 		c.checkMembers(change, was.Namespaces, is.Namespaces)
 		checkGrants(change, was, is)
+		checkExcepted(change, was, is)
 		for _, namespace := range is.Namespaces {
 			for _, e := range c.effects.byScope[scope{namespace: namespace}] {
 				change.addEffect(e)
@@ -115,6 +116,7 @@ func checkGrants(change *Change, old, now *api.TenantSpec) {
 	for _, f := range change.Fields {
 		switch describe := loosenings[f.Name]; {
 		case f.Name == "namespaces": // checkMembers compares those.
+		case f.Name == "except": // checkExcepted compares those.
 		case describe == nil:
 			change.needApproval(f.Name + " changes")
 		default:
@@ -122,6 +124,25 @@ func checkGrants(change *Change, old, now *api.TenantSpec) {
 				change.needApproval(f.Name + " " + loosening)
 			}
 		}
+	}
+}
+
+// checkExcepted finds the requests that the Tenant gets back, by losing an exception or through a new grant within one.
+func checkExcepted(change *Change, old, now *api.TenantSpec) {
+	if len(old.Except) == 0 {
+		return
+	}
+	was := &tenancy.Tenant{Hosts: old.Hosts, Paths: old.Paths, Except: old.Exceptions()}
+	is := &tenancy.Tenant{Hosts: now.Hosts, Paths: now.Paths, Except: now.Exceptions()}
+	var regained []string
+	for _, p := range slices.Concat(was.Except, is.HostsAndPaths()) {
+		if was.Excepts(p) && is.Has(p) {
+			regained = append(regained, p.String())
+		}
+	}
+	if len(regained) > 0 {
+		slices.Sort(regained)
+		change.needApproval("except no longer withholds " + strings.Join(slices.Compact(regained), ", "))
 	}
 }
 

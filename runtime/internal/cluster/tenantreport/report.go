@@ -105,6 +105,9 @@ func Build(s *snapshot.Snapshot, grants *tenancy.Grants, writer Installation, pl
 			Secrets: t.Secrets, Backends: t.Backends, Gateways: t.Gateways, Infrastructure: t.Infrastructure, Limits: t.Limits,
 			MaxRouteSize: t.MaxRouteSize, MaxBufferedBytes: t.MaxBufferedBytes,
 		}}
+		for _, e := range t.Except {
+			r.Grants.Except = append(r.Grants.Except, e.String())
+		}
 		r.Platform = platform.kindsFor(t.Namespaces)
 		r.setClientSettings(clients, t)
 		for _, namespace := range t.Namespaces {

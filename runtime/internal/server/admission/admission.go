@@ -293,6 +293,9 @@ func (a *Reviewer) addDryRunResults(ctx context.Context, q *admissionRequest, r 
 		for i := range out.Caused {
 			r.addDiagnostic(&out.Caused[i])
 		}
+		for _, d := range out.Unconfirmed {
+			r.addDiagnostic(new(brake.UnlessConfirmed(a.config, cmp.Or(q.cluster, a.live()), o, d)))
+		}
 		return r.Allowed
 	})
 	if err != nil {

@@ -65,11 +65,14 @@ func (v *view) UnknownTenant() string {
 	return strings.TrimSuffix(fmt.Sprintf("There is no tenant %q; %s", v.Tenant, api.DidYouMean(v.Tenant, known)), "; ")
 }
 
-// Grants returns the tenant's hosts, paths and ports.
+// Grants returns the tenant's hosts, paths, exceptions and ports.
 func (t *tenantRow) Grants() []string {
 	all := slices.Clone(t.Hosts)
 	for _, p := range t.Paths {
 		all = append(all, p.Host+p.Prefix)
+	}
+	for _, e := range t.Except {
+		all = append(all, "except "+e.String())
 	}
 	for _, port := range t.Ports {
 		all = append(all, fmt.Sprint("port ", port))

@@ -73,6 +73,8 @@ type Outcome struct {
 	Own, Others []snapshot.Diagnostic
 	// Caused are the violations of other objects that reject the edit.
 	Caused []snapshot.Diagnostic
+	// Unconfirmed are the errors that reject the edit unless the platform confirms it.
+	Unconfirmed []snapshot.Diagnostic
 	// KeepsGuards means that no served route would lose a guard. It is set only with Edit.CompareGuards.
 	KeepsGuards bool
 	// Extends means that the object gets further parents, hosts or matches, or other targets.

@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -96,6 +97,9 @@ func (w *workspace) diagnose(ctx context.Context, live *snapshot.Snapshot, e Edi
 	}
 	if about.GroupKind() == api.KindGateway {
 		out.Own = append(out.Own, serving.EndedSharing(w.base, r)...)
+	}
+	if about.GroupKind() == tenancy.Kind && !e.Deletion {
+		out.Unconfirmed = serving.StoppedByExceptions(w.base, r)
 	}
 	for _, d := range r.Diagnostics {
 		switch {

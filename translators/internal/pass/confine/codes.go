@@ -4,7 +4,8 @@ import "github.com/chancery-gateway/chancery/snapshot"
 
 var (
 	codeHost = snapshot.Forbidden.Code("CH-TENANT-001", "Host or path outside the grant",
-		"A tenant's object uses a host or path that its Tenant does not list, or a namespace without a Tenant uses a "+
+		"A tenant's object uses a host or path that its Tenant does not list or that is in spec.except, or has a certificate, listener or "+
+			"passthrough for a shared host. Or a namespace without a Tenant uses a "+
 			"tenant's host. In a Gateway or ListenerSet, only the listener with that host is not served. A listener of the "+
 			"host's tenant or of the platform can take its requests, with its own guards. If the rejected listener's "+
 			"namespace has no Tenant, no other listener can: the requests get 503, or 421 over TLS, instead of reaching a "+

@@ -72,7 +72,7 @@ func (s *Stage) Fragments(o *snapshot.Object, f *ir.Fragments, v *snapshot.View)
 		reported.Diagnostics = out.Diagnostics
 		return &reported
 	}
-	out.Closures = s.closures(f.Closures, v)
+	out.Closures = s.closures(out.Closures, v)
 	if c.owner.Tenant != nil {
 		out.Listeners = c.listeners(f.Listeners)
 		c.separateClusters()
@@ -192,11 +192,12 @@ func (c *confinement) addRoute(f *ir.RouteFragment) {
 	if f.Hosts.Kind == ir.HostRegex {
 		regions = matching(regions, f.Hosts.Value)
 	}
-	if slices.ContainsFunc(c.owner.Tenant.Paths, func(p tenancy.Path) bool { return p.Host == host }) {
+	isPathOfHost := func(p tenancy.Path) bool { return p.Host == host && p.Prefix != "" }
+	if slices.ContainsFunc(c.owner.Tenant.Paths, isPathOfHost) || slices.ContainsFunc(c.owner.Tenant.Except, isPathOfHost) {
 		field = cmp.Or(f.At, c.field("spec.prefix", "spec.rules"))
 	}
 	if len(regions) == 0 {
-		c.dropRoute(c.hostViolation(c.owner, field, cmp.Or(f.Hosts.Value, host)))
+		c.dropRoute(c.routeViolation(c.owner, field, cmp.Or(f.Hosts.Value, host), &f.Route.Match))
 		return
 	}
 	if !slices.ContainsFunc(regions, func(r region) bool { return r.missed == "" }) {
@@ -285,7 +286,7 @@ func matching(regions []region, expression string) []region {
 // narrow returns the part of a fragment within a region. It keeps its place in the order of routes.
 func narrow(f *ir.RouteFragment, r region) *ir.RouteFragment {
 	out := *f
-	out.Route, out.Yields = withConditions(f.Route, r.path...), 0 // the grant, and not another tenant's routes, decides where it serves
+	out.Route, out.Yields = withConditions(f.Route, r.conditions...), 0 // the grant, and not another tenant's routes, decides where it serves
 	out.Group, out.Order = fmt.Sprint(f.Group, "\x00", r), f.Order+"\x00"
 	if f.Hosts.Kind == ir.HostGlob && f.Hosts.Value == r.host {
 		return &out

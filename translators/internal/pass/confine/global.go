@@ -110,7 +110,7 @@ func (s *Stage) closures(all []ir.Closure, v *snapshot.View) (out []ir.Closure) 
 			out = append(out, c)
 		case owner.Tenant != nil:
 			for _, r := range s.regions(owner.Tenant, c.Host, &c.Match) {
-				add(r.host, r.path)
+				add(r.host, r.conditions)
 			}
 		case s.grants.MayClaim(owner, c.Host):
 			add(c.Host, exclusions(s.reservedWithin(c.Host)))

@@ -3,16 +3,22 @@ package confine
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 func (c *confinement) addHost(h *ir.HostFragment) {
 	if !c.grants.MayClaim(c.owner, h.SNI) {
-		c.reject(c.hostViolation(c.owner, c.field("spec.hostname", ""), h.SNI), h.At)
+		v := c.hostViolation(c.owner, c.field("spec.hostname", ""), h.SNI)
+		if h.Demanding && c.closeSharedHost(h.SNI) {
+			v.message += "; the tenant's routes there respond with 503, because this object requires client certificates"
+		}
+		c.reject(v, h.At)
 		return
 	}
 	out := *h
@@ -41,6 +47,19 @@ func (c *confinement) addHost(h *ir.HostFragment) {
 		out.Closed, out.TLS = v.message, nil
 	}
 	c.result.Hosts = append(c.result.Hosts, &out)
+}
+
+// closeSharedHost closes the tenant's routes on a host that an exception has made shared, and reports whether it is such a host.
+// The platform's host would serve them without the tenant's check of client certificates.
+func (c *confinement) closeSharedHost(host string) bool {
+	t := c.owner.Tenant
+	if t == nil || !t.Has(tenancy.Path{Host: host}) {
+		return false
+	}
+	closure := ir.CloseHost(c.object.Ref, host)
+	closure.Namespaces = t.Namespaces
+	c.result.Closures = append(slices.Clip(c.result.Closures), closure)
+	return true
 }
 
 // hasSettings reports whether the host, or a RoutePolicy that may target it, can affect the requests that it serves.

@@ -13,8 +13,8 @@ import (
 // region is the part of a match that lies within one entry of a grant.
 type region struct {
 	host string
-	// path is the condition that keeps the match below a delegated prefix. It is empty if the match needs none.
-	path []ir.ValueMatch
+	// conditions keep the match below a delegated prefix, and out of the tenant's exceptions. It is nil if the match needs none.
+	conditions []ir.ValueMatch
 	// missed is the delegated prefix if the match has no path below it, so that the region is empty.
 	missed string
 }
@@ -24,30 +24,49 @@ func (s *Stage) regions(t *tenancy.Tenant, host string, m *ir.Match) (out []regi
 	if owner, _ := s.grants.Host(host); owner == t {
 		return []region{{host: host}}
 	}
+	// A grant covers a host that the tenant does not own only if there are exceptions.
+	covering := tenancy.Path{Host: narrowestCovering(t.Hosts, host)}
+	if covering.Host != "" {
+		out = s.withoutExceptions(t, covering, region{host: host}, m)
+	}
+	hasCoveringRegion := len(out) > 0
 	for _, granted := range t.Hosts {
-		if hostname.Overlaps(host, granted) {
-			out = append(out, region{host: granted})
+		switch {
+		case !hostname.Overlaps(host, granted), hostname.Covers(granted, host):
+		case hasCoveringRegion && !s.isExceptedWithin(t, covering, granted): // That region includes it.
+		default:
+			out = append(out, s.withoutExceptions(t, tenancy.Path{Host: granted}, region{host: granted}, m)...)
 		}
 	}
 	for _, p := range t.Paths {
 		switch {
 		case m == nil || !hostname.Covers(host, p.Host):
 		case below(m, p.Prefix):
-			out = append(out, region{host: p.Host})
+			out = append(out, s.withoutExceptions(t, p, region{host: p.Host}, m)...)
 		case reaches(m, p.Prefix):
-			r := region{host: p.Host, path: []ir.ValueMatch{pathCondition(p.Prefix)}}
+			r := region{host: p.Host, conditions: []ir.ValueMatch{pathCondition(p.Prefix)}}
 			if !m.MayOverlap(&ir.Match{PathKind: ir.PathSegments, Path: p.Prefix}) {
 				r.missed = p.Prefix
 			}
-			out = append(out, r)
+			out = append(out, s.withoutExceptions(t, p, r, m)...)
 		}
 	}
 	return out
 }
 
+// narrowestCovering returns the narrowest of the patterns that cover the host, or "".
+func narrowestCovering(patterns []string, host string) (narrowest string) {
+	for _, pattern := range patterns {
+		if hostname.Covers(pattern, host) && hostname.Rank(pattern) > hostname.Rank(narrowest) {
+			narrowest = pattern
+		}
+	}
+	return narrowest
+}
+
 // unchanged reports whether the regions cover the whole match on the host pattern.
 func unchanged(regions []region, host string) bool {
-	return slices.ContainsFunc(regions, func(r region) bool { return r.host == host && r.path == nil })
+	return slices.ContainsFunc(regions, func(r region) bool { return r.host == host && r.conditions == nil })
 }
 
 // pathCondition matches a prefix by segments. Envoy compares it with the normalized path, including the query.

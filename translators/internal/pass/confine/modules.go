@@ -74,18 +74,21 @@ func (p *programPass) confineModuleRoute(h *confinedHost, r *ir.Route, owner ten
 	var parts []*ir.Route
 	outside := ""
 	for _, name := range servedHosts(h.host, r) {
+		if excludesHost(&r.Match, name) { // The linker copies a wildcard route to the virtual host of an exception.
+			continue
+		}
 		regions := p.regions(owner.Tenant, name, &r.Match)
 		if !unchanged(regions, name) {
 			outside = name
 		}
 		for _, region := range regions {
-			parts = append(parts, withConditions(r, append(region.path, anyPortCondition(region.host))...))
+			parts = append(parts, withConditions(r, append(region.conditions, anyPortCondition(region.host))...))
 		}
 	}
 	if outside == "" {
 		return []*ir.Route{r}
 	}
-	d := p.moduleDiagnostic(origin, p.hostViolation(owner, "", outside))
+	d := p.moduleDiagnostic(origin, p.routeViolation(owner, "", outside, &r.Match))
 	if len(parts) > 0 {
 		d.Severity, d.Code = snapshot.Warning, codeNarrowed
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // Objects returns admitted without the objects that front ends must not read, and the diagnostics about those. given is the
@@ -186,6 +187,14 @@ const (
 )
 
 func (s *Stage) hostViolation(owner tenancy.Owner, path, host string) *violation {
+	return s.routeViolation(owner, path, host, nil)
+}
+
+// routeViolation explains why the owner cannot have a match on a host. m is nil for a claim to the whole host.
+func (s *Stage) routeViolation(owner tenancy.Owner, path, host string, m *ir.Match) *violation {
+	if v := s.exceptionViolation(owner.Tenant, path, host, m); v != nil {
+		return v
+	}
 	switch tenant, reserved := s.grants.Host(host); {
 	case owner.Tenant == nil:
 		return &violation{codeHost, path, fmt.Sprintf("%q includes a tenant's host, and this namespace has no Tenant", host), "use another host; " + assignHelp}

@@ -29,7 +29,8 @@ type Stage struct {
 	// AmbassadorID identifies the installation's GatewayClasses.
 	AmbassadorID string
 
-	grants *tenancy.Grants
+	grants     *tenancy.Grants
+	exceptions map[*tenancy.Tenant]exceptionIndex
 	// serves reports whether the object is meant for this installation.
 	serves func(*snapshot.Snapshot, *snapshot.Object) bool
 
@@ -62,7 +63,7 @@ func New(grants *tenancy.Grants, serves func(*snapshot.Snapshot, *snapshot.Objec
 	}
 	return &Stage{grants: grants, serves: serves, in: snapshot.Empty(), out: snapshot.Empty(), excessRoots: map[snapshot.GroupKind]refSet{},
 		rejected: map[snapshot.GroupKind]map[snapshot.Ref]snapshot.Diagnostic{}, excess: map[snapshot.GroupKind]refSet{}, audit: newAudit(),
-		tables: &ir.Rewriter[*confinedHost]{}, buffers: &bufferCache{routes: routecache.New[*bufferedRoute]()}}
+		exceptions: indexExceptions(grants.Tenants), tables: &ir.Rewriter[*confinedHost]{}, buffers: &bufferCache{routes: routecache.New[*bufferedRoute]()}}
 }
 
 // Grants returns the stage's grants. s may be nil.
