@@ -1,4 +1,4 @@
-# An exception makes a host shared, so the tenant's Host no longer applies. The routes that it guarded close, and the others serve.
+# An exception makes a host shared, so the tenant's Host no longer applies. The routes that it guarded close, and the others serve, also without stored state.
 {apiVersion: v1, kind: Secret, metadata: {name: cert, namespace: default}, type: kubernetes.io/tls, data: {tls.crt: $CERT, tls.key: $KEY}}
 ---
 {apiVersion: v1, kind: Secret, metadata: {name: cert, namespace: site}, type: kubernetes.io/tls, data: {tls.crt: $CERT, tls.key: $KEY}}

@@ -303,6 +303,9 @@ func replacedRoutes(a, b *ir.VirtualHost, domain string) (old, now []*ir.Route) 
 	// A wildcard's virtual host has routes for other hosts too.
 	hasOtherDomains := a != nil && b != nil && !slices.Equal(a.Domains, b.Domains)
 	for change := range ir.DiffRoutes(routesOf(a), routesOf(b)) {
+		if change.Route.Role == ir.RoleSpelling { // It comes and goes with a guard, and is no rule that starts or ends.
+			continue
+		}
 		side, other := &old, b
 		if change.Added {
 			side, other = &now, a

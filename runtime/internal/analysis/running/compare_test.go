@@ -172,6 +172,7 @@ func TestRoutesAddedForAGuardNameTheirObjects(t *testing.T) {
 	const guard = "ipAllow: [192.0.2.0/24]"
 	const guarded = "chancery.addresses (ipAllow, ipDeny): (unset) -> RBACPerRoute"
 	const rejected = "chancery/ambiguous-request (other spellings of a guarded request): (unset) -> responds with 403"
+	const otherCase = guarded + ", for some requests HTTPRoute/shop/admin"
 	wide := strings.Replace(route("shop", "wide"), "value: /wide", "value: /", 1)
 	for _, c := range []struct {
 		name, other string
@@ -180,9 +181,9 @@ func TestRoutesAddedForAGuardNameTheirObjects(t *testing.T) {
 		{"regular expression", strings.Replace(route("shop", "js"), "value: /js", `type: RegularExpression, value: '.*\.js'`, 1),
 			[]string{guarded + " HTTPRoute/shop/admin", guarded + ", for some requests HTTPRoute/shop/js"}},
 		{"wider rule, and a guard that stays", wide + "\n---\n" + routeWith("shop", "aaaaaaaa", guard) + "\n---\n" + routeWith("shop", "z", guard),
-			[]string{guarded + " HTTPRoute/shop/admin", rejected + " HTTPRoute/shop/admin"}},
+			[]string{guarded + " HTTPRoute/shop/admin", otherCase, rejected + " HTTPRoute/shop/admin"}},
 		{"route for all hosts", strings.Replace(wide, "hostnames: [shop.example.com],", "", 1),
-			[]string{guarded + " HTTPRoute/shop/admin", rejected + " HTTPRoute/shop/admin"}},
+			[]string{guarded + " HTTPRoute/shop/admin", otherCase, rejected + " HTTPRoute/shop/admin"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
@@ -15,8 +17,8 @@ import (
 func (c *confinement) addHost(h *ir.HostFragment) {
 	if !c.grants.MayClaim(c.owner, h.SNI) {
 		v := c.hostViolation(c.owner, c.field("spec.hostname", ""), h.SNI)
-		if h.Demanding && c.closeSharedHost(h.SNI) {
-			v.message += "; the tenant's routes there respond with 503, because this object requires client certificates"
+		if guard := c.guardOf(h); guard != "" && c.closeSharedHost(h.SNI) {
+			v.message += "; the tenant's routes there respond with 503, because this object " + guard
 		}
 		c.reject(v, h.At)
 		return
@@ -49,8 +51,29 @@ func (c *confinement) addHost(h *ir.HostFragment) {
 	c.result.Hosts = append(c.result.Hosts, &out)
 }
 
+// guardOf describes a guard that the routes of a host get from its object, or returns "". A new pod knows no lost targets.
+func (c *confinement) guardOf(h *ir.HostFragment) string {
+	if h.Demanding {
+		return "requires client certificates"
+	}
+	o := c.object
+	isTarget := func(t v1alpha1.TargetRef) bool { return t.Kind == o.Kind && t.Name == o.Name }
+	named := strings.Split(strings.ReplaceAll(o.Annotations[v1alpha1.AnnotationRoutePolicies], " ", ""), ",")
+	for p := range c.view.List(v1alpha1.KindRoutePolicy) {
+		spec, isDecoded := p.Spec.(*v1alpha1.RoutePolicySpec)
+		if !isDecoded || p.Namespace != o.Namespace {
+			continue
+		}
+		isAttached := slices.ContainsFunc(spec.TargetRefs, isTarget) || slices.Contains(named, p.Name)
+		if isAttached && api.HasGuard(p) {
+			return "has the guard of a RoutePolicy"
+		}
+	}
+	return ""
+}
+
 // closeSharedHost closes the tenant's routes on a host that an exception has made shared, and reports whether it is such a host.
-// The platform's host would serve them without the tenant's check of client certificates.
+// The platform's host would serve them without the guards of the tenant's own.
 func (c *confinement) closeSharedHost(host string) bool {
 	t := c.owner.Tenant
 	if t == nil || !t.Has(tenancy.Path{Host: host}) {

@@ -254,8 +254,10 @@ func (x *clearHost) redirect(r *ir.Route, port uint32, sparesClaims bool, condit
 	withoutClaim, withOtherClaim := *out, *out
 	isAbsent := ir.ValueMatch{Name: ir.ClaimedProtoHeader, Kind: ir.ValuePresent, Invert: true}
 	withoutClaim.Match.Headers = append(slices.Clip(out.Match.Headers), isAbsent)
+	// The exact comparison spares most requests the regular expression, and gives reports their example.
+	notHTTPS.Name = ir.ClaimedProtoHeader
 	noClaim.Name = ir.ClaimedProtoHeader
-	withOtherClaim.Match.Headers = append(slices.Clip(out.Match.Headers), noClaim)
+	withOtherClaim.Match.Headers = append(slices.Clip(out.Match.Headers), notHTTPS, noClaim)
 	return []*ir.Route{&withoutClaim, &withOtherClaim}
 }
 
