@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/secretreach"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/frontend/emissary"
 	"github.com/chancery-gateway/chancery/translators/frontend/gatewayapi"
@@ -14,11 +15,21 @@ import (
 	"github.com/chancery-gateway/chancery/translators/simulator/simtest"
 )
 
-// compileWithSecretsOf compiles with certs-single-namespace in the given namespace.
-func compileWithSecretsOf(t *testing.T, namespace, input string) *translators.Result {
+// compilerIn returns a compiler with certs-single-namespace in the given namespace.
+func compilerIn(namespace string) *translators.Compiler {
 	f := emissary.New(emissary.Options{Namespace: namespace, CertsSingleNamespace: true, DefaultListeners: true})
 	fronts := []translators.FrontEnd{f, ingress.New(f), gatewayapi.New(f, gatewayapi.Options{}), routepolicy.New(f)}
-	return translators.New(translators.Options{FrontEnds: fronts}).Compile(load(t, "in.yaml", gatewayBase+input))
+	return translators.New(translators.Options{FrontEnds: fronts})
+}
+
+// withReach records the state of a namespace's RoleBinding.
+func withReach(s *snapshot.Snapshot, namespace string, state secretreach.State) *snapshot.Snapshot {
+	return s.Derive([]*snapshot.Object{secretreach.Record(namespace, "chancery-secrets", state)}, nil, s.Findings())
+}
+
+// compileWithSecretsOf compiles for a cluster without RoleBindings.
+func compileWithSecretsOf(t *testing.T, namespace, input string) *translators.Result {
+	return compilerIn(namespace).Compile(withReach(load(t, "in.yaml", gatewayBase+input), "", secretreach.Unbound))
 }
 
 // guardedAndOpenRoute returns routes for guarded.test and open.test, which both redirect to www.test.
@@ -50,6 +61,24 @@ func TestSecretOfAnotherNamespaceIsOutOfReach(t *testing.T) {
 			for namespace, want := range map[string]bool{"edge": true, "app": false} {
 				if found := compileWithSecretsOf(t, namespace, input).Diagnostics; slices.ContainsFunc(found, isOutOfReach) != want {
 					t.Errorf("in namespace %s, want out of reach: %t, got %v", namespace, want, found)
+				}
+			}
+			files := load(t, "in.yaml", gatewayBase+input)
+			unbound := withReach(files, "", secretreach.Unbound)
+			compiler := compilerIn("edge") // Each step must translate the object again.
+			for _, step := range []struct {
+				name  string
+				input *snapshot.Snapshot
+				want  bool
+			}{
+				{"unknown bindings", files, false},
+				{"no binding", unbound, true},
+				{"a binding", withReach(unbound, "app", secretreach.Bound), false},
+				{"a wrong binding", withReach(unbound, "app", secretreach.Denied), true},
+				{"another namespace's binding", withReach(unbound, "other", secretreach.Bound), true},
+			} {
+				if found := compiler.Compile(step.input).Diagnostics; slices.ContainsFunc(found, isOutOfReach) != step.want {
+					t.Errorf("with %s, want out of reach: %t, got %v", step.name, step.want, found)
 				}
 			}
 		})

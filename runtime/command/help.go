@@ -182,7 +182,7 @@ var listedSettings = map[string]string{
 var unlistedSettings = map[string]string{
 	"entrypoint": "pool",
 	"serve": `apiext-address apiext-service audit-record config-dir fleet-service pool publish-addresses publish-service
-		snapshot-address snapshot-external-address webhook-address webhook-configuration`,
+		secrets-role-binding snapshot-address snapshot-external-address webhook-address webhook-configuration`,
 }
 
 // listsSetting reports whether the help of a command has a setting.

@@ -372,6 +372,35 @@ func TestChartGrantsSecretsAsTheSettingsNeed(t *testing.T) {
 	}
 }
 
+func TestChartNamesTheSecretsRoleAfterTheRelease(t *testing.T) {
+	t.Parallel()
+	const on = "env: {CHANCERY_CERTS_SINGLE_NAMESPACE: true}"
+	for name, c := range map[string]struct {
+		values string
+		want   bool
+	}{
+		"default":          {"", false},
+		"on":               {on, true},
+		"control plane":    {"mode: split, controlPlane: {envRaw: [{name: AMBASSADOR_CERTS_SINGLE_NAMESPACE, value: x}]}", true},
+		"single namespace": {on + ", scope: {singleNamespace: true}", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			out, err := helm(t, "template", "inner", "chart", "-f", valuesFile(t, "{"+c.values+"}"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if !c.want {
+				expectText(t, out, "!inner-chancery-secrets", "!rolebindings")
+				return
+			}
+			all := kubetest.Objects(t, []byte(out))
+			expectText(t, asJSON(t, find(t, all, "ClusterRole", "inner-chancery-secrets")), `"resources":["secrets"],"verbs":["get","list","watch"]`)
+			expectText(t, asJSON(t, find(t, all, "ClusterRole", "inner-chancery")), `"resourceNames":["inner-chancery-secrets"],"resources":["rolebindings"]`)
+			expectText(t, asJSON(t, all), `{"name":"CHANCERY_SECRETS_ROLE_BINDING","value":"inner-chancery-secrets"}`)
+		})
+	}
+}
+
 func TestProductionValuesScaleOnCPUAndScrapeUsedSeries(t *testing.T) {
 	t.Parallel()
 	values := valuesFile(t, "{autoscaling: {enabled: true}, metrics: {serviceMonitor: {enabled: true, metricRelabelings: [{action: drop}]}}}")

@@ -20,6 +20,10 @@ const upgradedTenant = `
 ---
 {apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: login, namespace: shop},
  spec: {targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: account}], basicAuth: {secretRef: {name: users}}}}
+---
+{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: chancery-secrets, namespace: shop},
+ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: chancery-secrets},
+ subjects: [{kind: ServiceAccount, namespace: chancery, name: chancery}]}
 `
 
 // TestHelm4UpgradesSplitModeAndRollsBack uses the production values, as the production guide does.

@@ -6,6 +6,8 @@
 tenancy: strict
 
 env:
+  # Read Secrets only in Chancery's namespace, and in those with the RoleBinding chancery-secrets. Create the bindings first.
+  CHANCERY_CERTS_SINGLE_NAMESPACE: "true"
   # Do not apply the Tenants and policies that are annotated for another installation. The guards of RoutePolicies still apply.
   CHANCERY_IGNORE_OTHER_INSTALLATIONS: "true"
   # Create Envoy's traffic statistics of a backend with its first request, which saves memory for idle backends.

@@ -19,7 +19,8 @@ import (
 // Modules returns the Wasm modules that the settings configure. Their persistent state is stored in dir, unless that is "".
 func Modules(s *settings.Settings, dir string, o modules.Options) (*modules.Modules, error) {
 	o.Namespaces, o.Poll = s.PlatformNamespaces(), time.Minute
-	o.CheckSecret = emissary.New(emissary.Options{Namespace: s.Namespace, CertsSingleNamespace: s.CertsSingleNamespace}).CheckSecretReach
+	reach := emissary.Options{Namespace: s.Namespace, SingleNamespace: s.SingleNamespace, CertsSingleNamespace: s.CertsSingleNamespace}
+	o.CheckSecret = emissary.New(reach).CheckSecretReach
 	if len(o.Specs) == 0 {
 		o.Folder = s.Modules
 	}

@@ -23,7 +23,13 @@ func (m *Modules) authorize(spec *wasm.Spec, translator *snapshot.Object, s *sna
 			return ""
 		}
 		if check := m.options.CheckSecret; check != nil {
-			if why := check(translator.Namespace, name); why != nil {
+			view := snapshot.NewView(s)
+			why := check(view, translator.Namespace, name)
+			records, _ := view.Reads() // They have the kind Secret too, and change with the namespace's RoleBinding.
+			for _, ref := range records {
+				m.specs.secrets[ref] = s.Get(snapshot.KindSecret, ref.Namespace, ref.Name)
+			}
+			if why != nil {
 				err = fault.New(fault.Spec, "source.%s: %v", field, why)
 				return ""
 			}

@@ -45,7 +45,7 @@ type Options struct {
 	// CA holds PEM certificates to trust for remote sources that name no CA of their own.
 	CA string
 	// CheckSecret, if set, returns an error for a Secret that a Translator cannot use.
-	CheckSecret func(namespace, name string) error
+	CheckSecret func(v *snapshot.View, namespace, name string) error
 	// Poll is the interval at which sources are checked. With 0, they are checked only after a configuration change.
 	Poll time.Duration
 	// Review, if set, must accept each promotion that passes the dry run of ValidateWith.

@@ -9,6 +9,7 @@ import (
 // file, a program, a URL or an environment variable, because the reader would use it on another machine.
 var publishedNames = []string{
 	"namespace", "policy-namespaces", "tenancy", "single-namespace", "certs-single-namespace", "label-selector", "field-selector",
+	"secrets-role-binding",
 	"gateway-service-template", "gateway-shared-ports", "gateway-addresses", "update-status", "default-listeners",
 	"adopt-gateway-classes", "adopt-ingress-classes", "emissary-ingress-behavior", "disable-strict-label-selectors", "knative-support", "cluster-domain",
 	"default-certificate", "serve-without-sni", "ingress-secret-namespaces", "external-name-backends",

@@ -17,6 +17,8 @@ type Settings struct {
 	Namespace            string
 	SingleNamespace      bool
 	CertsSingleNamespace bool
+	// SecretsRoleBinding names the RoleBinding that exempts a namespace from CertsSingleNamespace.
+	SecretsRoleBinding string
 	// ClusterDomain is the DNS domain of the cluster's Services, in lower case and without a trailing dot.
 	ClusterDomain string
 	// BindAddress is the address of every Listener; empty for all.

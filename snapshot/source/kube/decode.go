@@ -23,12 +23,17 @@ type decodedObject struct {
 	status storedStatus
 	// content is set for Secrets and ConfigMaps, whose watches deliver only metadata.
 	content *secretContent
+	// binding is set for the RoleBindings of Options.SecretBinding, which snapshots do not have.
+	binding *secretBinding
 }
 
 // decode reads an object of the resource.
 func (s *Source) decode(r *Resource, u *unstructured.Unstructured, unconverted bool) *decodedObject {
 	if r == pods {
 		return podAddresses(u)
+	}
+	if r.metadataOnly {
+		return decodeContent(u)
 	}
 	if s.readsOnlyOwnClass(r) {
 		disableAdoption(u)

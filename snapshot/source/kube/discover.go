@@ -254,13 +254,16 @@ func (s *Source) startQueries(ctx context.Context, k *servedKind) {
 				delete(s.state.queries, old)
 			}
 		}
-		s.state.queries[q] = struct{}{}
 		k.queries = append(k.queries, q)
-		var running context.Context
-		running, q.cancel = context.WithCancel(ctx)
-		q.context = running
-		s.running.Go(func() { q.run(running) })
+		s.startQuery(ctx, q)
 	}
+}
+
+// startQuery runs a query until it is stopped or ctx ends. The caller holds state.mu.
+func (s *Source) startQuery(ctx context.Context, q *query) {
+	s.state.queries[q] = struct{}{}
+	q.context, q.cancel = context.WithCancel(ctx)
+	s.running.Go(func() { q.run(q.context) })
 }
 
 // stopQueries stops the queries of a kind and keeps their objects for startQueries. Deleting a CRD deletes its objects first. If
@@ -303,12 +306,17 @@ func (s *Source) dropQueries(k *servedKind) {
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()
 	for _, q := range k.queries {
-		q.cancel()
-		q.cancel = nil
-		for _, u := range q.objects {
-			s.state.replace(u, nil)
-		}
-		delete(s.state.queries, q)
+		s.state.dropQuery(q)
 	}
 	s.notify()
+}
+
+// dropQuery stops a query and removes its objects. The caller holds cs.mu.
+func (cs *clusterState) dropQuery(q *query) {
+	q.cancel()
+	q.cancel = nil
+	for _, u := range q.objects {
+		cs.replace(u, nil)
+	}
+	delete(cs.queries, q)
 }

@@ -139,19 +139,19 @@ func (s *Source) Stale() (longest time.Duration, found []snapshot.Diagnostic) {
 	// Several queries and Secrets can share a kind. The oldest failure represents it, so that the diagnostic is stable.
 	oldest := map[*failure]*query{}
 	for q := range cs.queries {
-		if reported := q.problem != nil && q.settled() && s.started.Load(); q.failure != nil && !reported {
+		if reported := q.problem != nil && q.settled() && s.started.Load(); q.failure != nil && !reported && !q.isBoundDenial(q.failure.err) {
 			oldest[q.failure] = q
 		}
 	}
 	for u := range cs.mentions.reading {
-		if c := u.content; c.failure != nil {
+		if c := u.content; c.failure != nil && !c.isDeniedByBinding() {
 			oldest[c.failure] = c.query
 		}
 	}
 	for _, f := range slices.SortedFunc(maps.Keys(oldest), func(a, b *failure) int { return a.since.Compare(b.since) }) {
 		add(f, oldest[f].diagnostic)
 	}
-	return longest, snapshot.SortDiagnostics(found)
+	return longest, snapshot.SortDiagnostics(append(found, cs.bindingWarnings()...))
 }
 
 // probe checks that the API server responds, until ctx ends. Watches cannot show that: an idle watch looks the same as one

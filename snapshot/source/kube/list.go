@@ -57,6 +57,9 @@ func List(ctx context.Context, o Options, extra []snapshot.GroupKind, local []*s
 			return nil, err
 		}
 	}
+	if err := l.listBound(ctx); err != nil {
+		return nil, fmt.Errorf("reading the Secrets of other namespaces: %w", err)
+	}
 	// The client settings that were just read can name the CAs of listeners.
 	for _, x := range l.skipped {
 		if s.state.mentions.counts[x.name] == 0 {
@@ -171,6 +174,9 @@ func (l *lister) object(ctx context.Context, k *servedKind, item runtime.Object)
 		return nil
 	}
 	_, meta := objectKey(item)
+	if k.resource == boundSecrets && meta.GetNamespace() == l.options.SecretNamespace {
+		return nil // These have been read.
+	}
 	l.state.mu.Lock()
 	needed := l.state.mentions.counts[meta.GetName()] > 0 || l.options.AllSecrets && k.resource.GroupKind() == snapshot.KindSecret
 	if !needed {

@@ -46,7 +46,7 @@ func (s *Source) readNow(ctx context.Context, secrets []*secretContent) []*snaps
 			secret, err := s.client.Resource(c.query.resource).Namespace(c.namespace).Get(ctx, c.name, metav1.GetOptions{})
 			<-s.getSlots
 			if err == nil {
-				read[i] = decode(secret, false).objects
+				read[i] = decodeContent(secret).objects
 			}
 		})
 	}

@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"k8s.io/client-go/tools/cache"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/secretreach"
 )
 
 // query is one list and watch of one kind. It is the store of a client-go Reflector, which lists again after a failure, handles
@@ -26,6 +28,8 @@ type query struct {
 	fields   string
 	// unconverted is set if the API server does not convert between versions.
 	unconverted bool
+	// boundNamespace is the namespace of a query for boundSecrets.
+	boundNamespace string
 
 	// context ends when the query is stopped.
 	context context.Context
@@ -48,6 +52,10 @@ type query struct {
 	// following is set from a list or a resumed watch until the watch ends. interruptedAt is then the time of that end.
 	following     bool
 	interruptedAt time.Time
+	// record is the secretreach.Record of a query for roleBindings or boundSecrets.
+	record *decodedObject
+	// isDenied is set if RBAC denied the first list of a bound namespace.
+	isDenied bool
 	startup
 }
 
@@ -108,7 +116,7 @@ func (q *query) withSelectors(o metav1.ListOptions) metav1.ListOptions {
 	if q.fields != "" {
 		fields = append(fields, q.fields)
 	}
-	if f := q.source.options.FieldSelector; f != "" && !q.kind.Cluster && q.kind != pods {
+	if f := q.source.options.FieldSelector; f != "" && !q.kind.Cluster && q.kind != pods && q.kind != roleBindings {
 		fields = append(fields, f)
 	}
 	if q.source.readsOnlyOwnClass(q.kind) {
@@ -131,6 +139,10 @@ func (q *query) recordResumed() {
 // recordError records a failed list or watch request. A kind that has been listed keeps its content, and snapshots do not change.
 func (q *query) recordError(ctx context.Context, err error) {
 	if ctx.Err() != nil {
+		return
+	}
+	if q.isBoundDenial(err) {
+		q.recordBoundDenial(ctx, err)
 		return
 	}
 	q.source.probeSoon()
@@ -174,14 +186,14 @@ func (q *query) affectsRouting() bool {
 	if q.kind.GroupKind() == snapshot.KindConfigMap {
 		return false // many installations use none
 	}
-	return q.kind.builtIn || q.kind.Group == snapshot.EmissaryGroup || q.kind.Group == snapshot.EdgeStackGroup
+	return q.kind.builtIn || q.kind == boundSecrets || q.kind.Group == snapshot.EmissaryGroup || q.kind.Group == snapshot.EdgeStackGroup
 }
 
 // runMetadata is run for kinds whose watches deliver only metadata.
 func (q *query) runMetadata(ctx context.Context) {
 	client := q.source.metadata.Resource(q.resource)
 	list, watcher := client.List, client.Watch
-	if ns := q.source.namespaceOf(q.kind); ns != "" {
+	if ns := cmp.Or(q.boundNamespace, q.source.namespaceOf(q.kind)); ns != "" {
 		list, watcher = client.Namespace(ns).List, client.Namespace(ns).Watch
 	}
 	q.listAndWatch(ctx, &metav1.PartialObjectMetadata{}, func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) { return list(ctx, o) }, watcher)
@@ -200,6 +212,9 @@ func (q *query) decode(o metav1.Object) *decodedObject {
 		decoded := q.source.decode(q.kind, u, q.unconverted)
 		decoded.status = status
 		return decoded
+	}
+	if q.kind == roleBindings {
+		return &decodedObject{version: o.GetResourceVersion(), binding: &secretBinding{query: q, namespace: o.GetNamespace()}}
 	}
 	return &decodedObject{version: o.GetResourceVersion(), content: &secretContent{query: q, namespace: o.GetNamespace(), name: o.GetName()}}
 }
@@ -283,6 +298,12 @@ func (q *query) Replace(list []any, _ string) error {
 	}
 	if q.kind == pods && !q.synced {
 		cs.markPodsListed()
+	}
+	if q.kind == roleBindings {
+		q.recordReach(secretreach.Unbound)
+	}
+	if q.kind == boundSecrets {
+		q.recordReach(secretreach.Bound)
 	}
 	q.objects, q.inherited, q.synced, q.problem, q.startup = listed, false, true, nil, startup{}
 	q.markFollowing()

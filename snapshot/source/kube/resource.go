@@ -51,13 +51,14 @@ const (
 	groupKnative  = "networking.internal.knative.dev"
 )
 
+// secretTypes select the Secret types that Emissary reads. Helm releases and service account tokens never leave the API server.
+var secretTypes = []string{"type=kubernetes.io/tls", "type=Opaque", "type=istio.io/key-and-cert"}
+
 // resources lists the standard kinds, except those of chancery.dev, which come from discovery.
 var resources = []*Resource{
 	{Kind: "Service", Name: "services", versions: []string{"v1"}, builtIn: true},
 	{Kind: "Namespace", Name: "namespaces", versions: []string{"v1"}, Cluster: true, builtIn: true, unlabelled: true},
-	// The Secret types that Emissary reads. Helm releases and service account tokens never leave the API server.
-	{Kind: "Secret", Name: "secrets", versions: []string{"v1"}, builtIn: true, metadataOnly: true,
-		fields: []string{"type=kubernetes.io/tls", "type=Opaque", "type=istio.io/key-and-cert"}},
+	{Kind: "Secret", Name: "secrets", versions: []string{"v1"}, builtIn: true, metadataOnly: true, fields: secretTypes},
 	// The installation's defaults, and the CA certificates and client settings that Gateway API objects refer to.
 	{Kind: "ConfigMap", Name: "configmaps", versions: []string{"v1"}, builtIn: true, metadataOnly: true},
 	{Group: snapshot.KindEndpointSlice.Group, Kind: "EndpointSlice", Name: "endpointslices", versions: []string{"v1"}, builtIn: true},

@@ -55,6 +55,9 @@ func (c *secretContent) ref() snapshot.Ref {
 
 func (c *secretContent) isSecret() bool { return c.query.kind.GroupKind() == snapshot.KindSecret }
 
+// isAwaited reports whether snapshots wait for the content.
+func (c *secretContent) isAwaited() bool { return c.readVersion == "" && !c.isDeniedByBinding() }
+
 // kindsWithoutSecretRefs are not scanned for names: they cannot refer to a Secret, and have many objects.
 // For ConfigMaps, see clientSettingsIn.
 var kindsWithoutSecretRefs = map[string]bool{
@@ -250,7 +253,7 @@ func (s *Source) readSecret(u *decodedObject) {
 		<-s.getSlots
 		if err == nil {
 			readVersion := o.GetResourceVersion()
-			cs.storeSecret(u, decode(o, false), readVersion)
+			cs.storeSecret(u, decodeContent(o), readVersion)
 			s.notify()
 			return
 		}
@@ -264,6 +267,9 @@ func (s *Source) readSecret(u *decodedObject) {
 		cs.mu.Lock()
 		c.failure = c.failure.continued(err)
 		c.limit(wait, s.notify)
+		if c.isDeniedByBinding() {
+			s.notify()
+		}
 		cs.mu.Unlock()
 		delay.Sleep(ctx, pause)
 	}
@@ -294,7 +300,7 @@ func (cs *clusterState) secretsSettled() bool {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	for u := range cs.mentions.reading {
-		if u.content.readVersion == "" && !u.content.expired() {
+		if u.content.isAwaited() && !u.content.expired() {
 			return false
 		}
 	}
@@ -322,7 +328,7 @@ func (cs *clusterState) snapshotOrWait(patience time.Duration, waitingSince time
 func (cs *clusterState) secretWait(limit time.Duration) time.Duration {
 	longest := time.Duration(0)
 	for u, since := range cs.mentions.reading {
-		if u.content.readVersion == "" {
+		if u.content.isAwaited() {
 			longest = max(longest, limit-time.Since(since))
 		}
 	}

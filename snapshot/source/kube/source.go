@@ -37,6 +37,9 @@ type Options struct {
 	OwnNamespace string
 	// SecretNamespace restricts only Secrets.
 	SecretNamespace string
+	// SecretBinding is the name of a RoleBinding. In addition to those of SecretNamespace, the Secrets of each namespace that has
+	// it are read. Snapshots record these namespaces; see package secretreach.
+	SecretBinding string
 	// LabelSelector and FieldSelector are added to queries, like Emissary's AMBASSADOR_LABEL_SELECTOR and
 	// AMBASSADOR_FIELD_SELECTOR. The first does not apply to Namespaces and other gateways' policies, the second not to
 	// cluster-scoped kinds, and neither to the addresses of Pods.
@@ -156,6 +159,7 @@ func (s *Source) Run(ctx context.Context, deliver func(*snapshot.Snapshot)) erro
 	s.running.Go(func() { s.watchPodsOnRequest(ctx) })
 	s.running.Go(func() { s.probe(ctx) })
 	s.running.Go(func() { s.probeLiveness(ctx) })
+	s.watchBindings(ctx)
 	discovered := make(chan struct{})
 	s.running.Go(func() { s.discover(ctx, func() { close(discovered) }) })
 	select {
@@ -261,7 +265,7 @@ func (s *Source) Resolve([]snapshot.Diagnostic) {}
 // namespaceOf returns the namespace that queries of a kind are restricted to, or "" for all.
 func (s *Source) namespaceOf(r *Resource) string {
 	switch {
-	case r.Cluster:
+	case r.Cluster, r == boundSecrets:
 		return ""
 	case s.options.Namespace == "" && r.GroupKind() == snapshot.KindSecret:
 		return s.options.SecretNamespace

@@ -54,7 +54,7 @@ func (s *startup) expired() bool { return !s.deadline.IsZero() && !time.Now().Be
 
 // settled reports whether snapshots need not wait for the query. The caller holds clusterState.mu.
 func (q *query) settled() bool {
-	return q.synced || q.problem != nil && (q.kind == pods || q.expired())
+	return q.synced || q.isDenied || q.problem != nil && (q.kind == pods || q.expired())
 }
 
 // definesPolicy reports whether treating the kind as empty would remove guardrails. An installation for a single namespace may
@@ -156,6 +156,8 @@ func (q *query) waitAfter(ctx context.Context, err error) time.Duration {
 	switch {
 	case q.definesPolicy() || q.kind == pods:
 		return unlimited
+	case apierrors.IsForbidden(err) && q.kind == roleBindings:
+		return s.waitAfterDenial(ctx, "list", q.resource, "", s.options.SecretBinding)
 	case apierrors.IsForbidden(err):
 		return s.waitAfterDenial(ctx, "list", q.resource, s.namespaceOf(q.kind), "")
 	case apierrors.IsNotFound(err) && s.lacks(ctx, q.resource):
@@ -173,7 +175,7 @@ func (s *Source) waitAfterDenial(ctx context.Context, verb string, r schema.Grou
 		return s.unlessListedBefore(r, unconfirmedWait)
 	case allowed:
 		return unlimited
-	case name != "": // one Secret that was never readable must not delay every restart
+	case verb == "get": // one Secret that was never readable must not delay every restart
 		return confirmedWait
 	}
 	return s.unlessListedBefore(r, confirmedWait)

@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -26,6 +27,8 @@ type clusterState struct {
 	dirty []snapshot.Ref
 	// queries has the running queries, and the stopped ones whose objects are retained.
 	queries map[*query]struct{}
+	// bound has the query for the Secrets of each bound namespace.
+	bound map[string]*query
 	// kindDiagnostics report the kinds that the API server does not serve, or that RBAC hides from List.
 	kindDiagnostics []snapshot.Diagnostic
 	// lacksEmissary is set if the API server serves none of Emissary's kinds. annotated counts the objects that embed others.
@@ -43,6 +46,7 @@ func newClusterState() *clusterState {
 	return &clusterState{
 		candidates: map[snapshot.Ref][]*snapshot.Object{}, duplicates: map[snapshot.Ref]bool{}, diagnosed: map[*decodedObject]struct{}{},
 		queries: map[*query]struct{}{}, last: snapshot.Empty(), mentions: newMentions(), terminating: map[string]bool{},
+		bound: map[string]*query{},
 	}
 }
 
@@ -67,6 +71,10 @@ func comparePrecedence(a, b *snapshot.Object) int {
 func (cs *clusterState) replace(before, after *decodedObject) {
 	if before != nil && before.content != nil || after != nil && after.content != nil {
 		cs.replaceSecret(before, after)
+		return
+	}
+	if either := cmp.Or(after, before); either != nil && either.binding != nil {
+		cs.replaceBinding(before, after)
 		return
 	}
 	if after != nil {
@@ -201,6 +209,9 @@ func (cs *clusterState) diagnostics(waiting map[snapshot.Ref]*snapshot.Object) [
 	}
 	seen := map[snapshot.Diagnostic]bool{}
 	for q := range cs.queries {
+		if q.kind == roleBindings || q.kind == boundSecrets {
+			continue // Their errors concern only the objects that need a Secret of a bound namespace, which report that.
+		}
 		if d := q.problem; d != nil && !seen[*d] {
 			seen[*d] = true // the queries of one kind report the same problem
 			out = append(out, *d)

@@ -69,8 +69,9 @@ var (
 var (
 	// CodeTLSMissing reports a TLS Secret that is absent or cannot be used from the namespace.
 	CodeTLSMissing = snapshot.Unresolved.Code("CH-TLS-001", "A Secret is missing or out of reach",
-		"The Secret does not exist in the namespace, or Chancery is not allowed to read it. With certs-single-namespace, it reads only its own namespace.",
-		"Create the Secret, or correct name and namespace.")
+		"The Secret does not exist in the namespace, or Chancery is not allowed to read it. With certs-single-namespace, it reads only its own namespace "+
+			"and those that have the RoleBinding of the setting secrets-role-binding.",
+		"Create the Secret or the RoleBinding that the message names, or correct name and namespace.")
 	codeTLSType = snapshot.Unresolved.Code("CH-TLS-002", "A Secret has the wrong type",
 		"Certificates come from Secrets of type kubernetes.io/tls, Opaque or istio.io/key-and-cert.", "Use a Secret of one of these types.")
 	codeTLSExpired = snapshot.Unresolved.Code("CH-TLS-005", "Certificate is expired or not yet valid",

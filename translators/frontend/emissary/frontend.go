@@ -39,7 +39,7 @@ type Options struct {
 	HasLabelSelector bool
 	// AssumesCluster means that manifests stand for a cluster, which will supply the EndpointSlices that they lack.
 	AssumesCluster bool
-	// CertsSingleNamespace reads Secrets only from Namespace [AMBASSADOR_CERTS_SINGLE_NAMESPACE].
+	// CertsSingleNamespace reads Secrets only from Namespace and where a RoleBinding allows it [AMBASSADOR_CERTS_SINGLE_NAMESPACE].
 	CertsSingleNamespace bool
 	// BindAddress is where Listeners bind; "" means "0.0.0.0" [AMBASSADOR_ENVOY_BIND_ADDRESS].
 	BindAddress string

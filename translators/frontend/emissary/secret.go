@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/secretreach"
 	"github.com/chancery-gateway/chancery/translators/internal/cabundle"
 	"github.com/chancery-gateway/chancery/translators/internal/tlssecret"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -49,18 +50,24 @@ func (l *translation) suggestFullName(err *secretError, text string, t *tlsSetti
 }
 
 // CheckSecretReach returns an error if Options.CertsSingleNamespace excludes the Secret. It does not matter whether the input has
-// the Secret, so that a check of files agrees with the cluster.
-func (f *FrontEnd) CheckSecretReach(namespace, name string) error {
+// the Secret, so that a check of local files against a cluster agrees with that cluster.
+func (f *FrontEnd) CheckSecretReach(v *snapshot.View, namespace, name string) error {
 	if !f.options.CertsSingleNamespace || namespace == f.options.Namespace {
 		return nil
 	}
-	return fmt.Errorf("the Secret %s/%s is out of reach: the setting certs-single-namespace limits Chancery to the Secrets of namespace %s",
-		namespace, name, f.options.Namespace)
+	if f.options.SingleNamespace { // No RoleBinding is read.
+		return fmt.Errorf("the Secret %s/%s is out of reach: the setting single-namespace limits Chancery to namespace %s",
+			namespace, name, f.options.Namespace)
+	}
+	if err := secretreach.Check(v, namespace); err != nil {
+		return fmt.Errorf("the Secret %s/%s is out of reach: %w", namespace, name, err)
+	}
+	return nil
 }
 
 // secret reads a Secret of an accepted type.
 func (l *translation) secret(n secretName) (*snapshot.Object, *snapshot.Secret, *secretError) {
-	if err := l.f.CheckSecretReach(n.namespace, n.name); err != nil {
+	if err := l.f.CheckSecretReach(l.v, n.namespace, n.name); err != nil {
 		return nil, nil, newSecretError(CodeTLSMissing, "%v", err)
 	}
 	o := l.v.Get(snapshot.KindSecret, n.namespace, n.name)

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/secretreach"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -122,6 +124,7 @@ func TestCertsSingleNamespace(t *testing.T) {
 	cert, key := newPair(time.Now().Add(time.Hour))
 	w := newFixture(t, "{kind: Host, metadata: {name: h}, spec: {tlsSecret: {name: s}}}\n---\n"+secretDoc("app/s", "Opaque", "tls.crt", cert, "tls.key", key),
 		func(o *Options) { o.CertsSingleNamespace = true })
+	w.snapshot = w.snapshot.Derive([]*snapshot.Object{secretreach.Record("", "chancery-secrets", secretreach.Unbound)}, nil, nil)
 	f := w.translate(t, "Host/h")
 	want(t, f, "error CH-TLS-001 spec.tlsSecret")
 	if hostOf(t, f).Closed == "" {

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/secretreach"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/frontend/emissary"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -60,8 +61,10 @@ func TestCASecretMustBeInReach(t *testing.T) {
 	t.Parallel()
 	f := New(emissary.New(emissary.Options{CertsSingleNamespace: true}), Options{})
 	policy := object(t, "BackendTLSPolicy", "web", "validation: {hostname: a.test, "+caRefs+"}")
-	testenv.Equal(t, "diagnostics", messagesOf(lowerFirst(t, f, policy, certificateSecret(t)).Diagnostics), "spec.validation.caCertificateRefs[0]: "+
-		"the Secret app/cert is out of reach: the setting certs-single-namespace limits Chancery to the Secrets of namespace default")
+	unbound := secretreach.Record("", "chancery-secrets", secretreach.Unbound)
+	testenv.Equal(t, "diagnostics", messagesOf(lowerFirst(t, f, policy, certificateSecret(t), unbound).Diagnostics), "spec.validation.caCertificateRefs[0]: "+
+		"the Secret app/cert is out of reach: namespace app has no RoleBinding chancery-secrets; "+
+		"create it, for the ClusterRole chancery-secrets and Chancery's ServiceAccount")
 }
 
 func TestRouteOfForeignClassIsIgnored(t *testing.T) {

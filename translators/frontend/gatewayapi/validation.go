@@ -133,7 +133,7 @@ func (t *translation) caCertificates(path string, from *snapshot.Object, to snap
 	}
 	const invalid = string(gw.ListenerReasonInvalidCACertificateRef)
 	if to.GroupKind() == snapshot.KindSecret {
-		if err := t.frontEnd.emissary.CheckSecretReach(to.Namespace, to.Name); err != nil {
+		if err := t.frontEnd.emissary.CheckSecretReach(t.view, to.Namespace, to.Name); err != nil {
 			return nil, invalid, err.Error()
 		}
 	}

@@ -34,9 +34,9 @@ func (t *translation) secret(path string, from v1alpha1.SecretRef, key string) i
 
 // requireReach reports an error and returns false if Chancery may not read the named Secret of the policy's namespace.
 func (t *translation) requireReach(path, name string) bool {
-	err := t.emissary.CheckSecretReach(t.object.Namespace, name)
+	err := t.emissary.CheckSecretReach(t.view, t.object.Namespace, name)
 	if err != nil {
-		help := "put the policy and its Secret on a Gateway in namespace " + t.options.Namespace + ", or turn the setting off"
+		help := "give Chancery that access, or put the policy and its Secret on a Gateway in namespace " + t.options.Namespace
 		t.report(snapshot.Error, codeUnresolved, path, err.Error(), help)
 	}
 	return err == nil

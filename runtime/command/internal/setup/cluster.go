@@ -31,6 +31,7 @@ func KubeOptions(env *cli.Env, config *rest.Config, log *slog.Logger) kube.Optio
 	}
 	if s.CertsSingleNamespace {
 		o.SecretNamespace = s.Namespace
+		o.SecretBinding = s.SecretsRoleBinding
 	}
 	return o
 }

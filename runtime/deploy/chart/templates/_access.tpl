@@ -46,3 +46,14 @@
 {{- end -}}
 {{- if $limited }}true{{ end -}}
 {{- end -}}
+
+{{- /*
+The name of the ClusterRole and of the RoleBindings with which a namespace lets Chancery read its Secrets, or "" if no pod can
+have certs-single-namespace. Any mention of the variable counts, because the chart cannot read a valueFrom.
+*/ -}}
+{{- define "chancery.secretsRoleName" -}}
+{{- $variables := list .Values.env .Values.envRaw .Values.controlPlane.envRaw .Values.canary.envRaw -}}
+{{- if and (contains "_CERTS_SINGLE_NAMESPACE" (upper (toJson $variables))) (not .Values.scope.singleNamespace) -}}
+{{- include "chancery.rbacName" . }}-secrets
+{{- end -}}
+{{- end -}}

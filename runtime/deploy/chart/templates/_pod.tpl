@@ -117,6 +117,10 @@ spec:
     {{- if $.Values.scope.singleNamespace }}
     {{- $_ := set $env "AMBASSADOR_SINGLE_NAMESPACE" "YES" }}
     {{- end }}
+    {{- $secretsRole := include "chancery.secretsRoleName" $ }}
+    {{- if and $secretsRole (not $proxy) (not (has "CHANCERY_SECRETS_ROLE_BINDING" $defined)) }}
+    {{- $_ := set $env "CHANCERY_SECRETS_ROLE_BINDING" $secretsRole }}
+    {{- end }}
     {{- if not (include "chancery.servesSnapshots" $) }}
     {{- $_ := set $env "AMBASSADOR_DISABLE_SNAPSHOT_SERVER" "true" }}
     {{- else if not (or (has "AMBASSADOR_DISABLE_SNAPSHOT_SERVER" $defined) (has "CHANCERY_SNAPSHOT_EXTERNAL_ADDRESS" $defined)) }}

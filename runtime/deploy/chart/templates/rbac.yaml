@@ -13,6 +13,11 @@
 {{- else -}}
 {{- $cluster = printf "%s%s" $cluster (.Files.Get "rules/secrets.yaml") -}}
 {{- end -}}
+{{- $secretsRole := include "chancery.secretsRoleName" . -}}
+{{- if $secretsRole -}}
+{{- $rule := "- apiGroups: [\"rbac.authorization.k8s.io\"]\n  resources: [\"rolebindings\"]\n  verbs: [\"list\", \"watch\"]\n" -}}
+{{- $cluster = printf "%s%s  resourceNames: [%q]\n" $cluster $rule $secretsRole -}}
+{{- end -}}
 {{- $cluster = replace `resourceNames: ["chancery"]` (printf "resourceNames: [%q]" (include "chancery.webhookName" .)) $cluster -}}
 {{- if eq (toString (fromYaml (include "chancery.env" .)).AMBASSADOR_KNATIVE_SUPPORT) "true" -}}
 {{- $rules := .Files.Get "rules/knative.yaml" -}}
@@ -62,6 +67,15 @@ metadata:
 rules:
 {{ $cluster }}
 ---
+{{- if $secretsRole }}
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  {{- include "chancery.metadata" (dict "root" $ "name" $secretsRole "cluster" true) | nindent 2 }}
+rules:
+{{ .Files.Get "rules/secrets.yaml" }}
+---
+{{- end }}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:

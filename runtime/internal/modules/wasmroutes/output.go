@@ -235,7 +235,7 @@ func (t *translation) resolveFeature(f *ir.Feature, needs *ir.Fragments) error {
 		return err
 	}
 	for _, secret := range f.Traits().Secrets {
-		if err := t.stage.emissary.CheckSecretReach(namespace, secret.Name); err != nil {
+		if err := t.stage.emissary.CheckSecretReach(t.view, namespace, secret.Name); err != nil {
 			return err
 		}
 	}

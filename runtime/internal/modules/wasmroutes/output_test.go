@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/secretreach"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/frontend/emissary"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -25,7 +26,8 @@ func lowerMapping(t *testing.T, m wasm.Handle, call func(wasm.Unit) wasm.Outcome
 func lowerMappingWith(t *testing.T, options emissary.Options, m wasm.Handle, call func(wasm.Unit) wasm.Outcome) *ir.Fragments {
 	t.Helper()
 	o := mapping(t, "shop/m")
-	objects := snapshotOf(o, object(t, "v1", "Secret", "shop/users", "stringData: {a: b}"), object(t, "v1", "Secret", "shared/users", "stringData: {a: b}"))
+	objects := snapshotOf(o, object(t, "v1", "Secret", "shop/users", "stringData: {a: b}"), object(t, "v1", "Secret", "shared/users", "stringData: {a: b}"),
+		secretreach.Record("", "chancery-secrets", secretreach.Unbound))
 	s := New([]translators.FrontEnd{emissary.New(options)})
 	s.Begin(objects, objects, []wasm.Handle{m}, func(_ wasm.Handle, u wasm.Unit) wasm.Outcome { return call(u) })
 	f, ok := s.Lower(o, snapshot.NewView(objects))

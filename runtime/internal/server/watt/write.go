@@ -16,6 +16,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/jsonerror"
+	"github.com/chancery-gateway/chancery/snapshot/secretreach"
 )
 
 // Meta says whose snapshot it is.
@@ -88,7 +89,7 @@ func Write(out io.Writer, s *snapshot.Snapshot, m Meta) error {
 		w.text(":[")
 		first := true
 		for o := range s.List(l.kind) {
-			if _, internal := o.PodRecord(); internal {
+			if _, internal := o.PodRecord(); internal || secretreach.IsRecord(o) {
 				continue
 			}
 			if o.Parent != nil {
