@@ -1,6 +1,7 @@
 package translators
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -44,6 +45,19 @@ func (c *Compiler) confineObjects(x *compilation) {
 	x.Intermediate.OverLimit = c.tenancy.OverLimit()
 	x.report(rejected)
 	x.report(confined)
+}
+
+// AssumeTenants adds tenants to the grants of a Preview, before its first compile. Their grants take precedence.
+func (c *Compiler) AssumeTenants(tenants []*tenancy.Tenant) {
+	if len(tenants) == 0 {
+		return
+	}
+	current := cmp.Or(c.options.Grants(), &tenancy.Grants{Mode: tenancy.Enforce})
+	o := c.installation()
+	platform := append([]string{o.Namespace}, o.PlatformNamespaces...)
+	grants := tenancy.New(current.Mode, platform, slices.Concat(current.Tenants, tenants))
+	grants.ClusterDomain = current.ClusterDomain
+	c.options.Grants = func() *tenancy.Grants { return grants }
 }
 
 // installation returns the options that identify the installation.

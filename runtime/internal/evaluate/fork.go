@@ -63,7 +63,7 @@ func (f *Fallback) baseline() *losttarget.Baseline {
 	if f.part == nil {
 		return served
 	}
-	return &losttarget.Baseline{Admitted: served.Admitted, Program: f.part, Lost: served.Lost}
+	return &losttarget.Baseline{Admitted: served.Admitted, Program: f.part, Grants: served.Grants, Lost: served.Lost}
 }
 
 // CompareWith replaces the gateway's program for a dry run that has only some of the routes. The others would count as deleted.

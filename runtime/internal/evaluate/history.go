@@ -33,6 +33,7 @@ func (f *Fallback) accept(in *round, outputs lastgood.Outputs, unusedSecrets map
 	state.Baseline = losttarget.Baseline{
 		Admitted: derive(admitted, nil, in.result.Intermediate.OverLimit, admitted.Findings()),
 		Program:  in.result.Intermediate.Unrestricted,
+		Grants:   in.result.Intermediate.Grants,
 		Lost:     f.access.lostTargets.Lost(),
 	}
 	f.droppedRetained = false

@@ -245,3 +245,40 @@ func TestUnrelatedLabelDoesNotOpenALostRoute(t *testing.T) {
 		c.expectNothingLost("the selected label changes", released.edited(t, "HTTPRoute", "tier: admin", "tier: public"))
 	}
 }
+
+func TestGuardOutlivesTheTenantThatItSelects(t *testing.T) {
+	t.Parallel()
+	const url = "t.test:8080/admin"
+	tenant := func(name, namespace string) string {
+		return fmt.Sprintf("{apiVersion: chancery.dev/v1alpha1, kind: Tenant, metadata: {name: %s}, spec: {owner: o, namespaces: [%s], hosts: [t.test]}}\n", name, namespace)
+	}
+	selecting := func(names string) string {
+		return routePolicy("app/p", "targetSelectors: [{tenants: ["+names+"]}]", officeOnly)
+	}
+	// The Tenant "later" never exists.
+	guarded := fallThrough(t).with("tenant", tenant("bank", "red")).with("route", adminMapping("red/admin", "", "t.test")).with("p", selecting("bank, later"))
+	for name, lost := range map[string]manifests{"renamed": guarded.with("tenant", tenant("finance", "red")), "deleted": guarded.with("tenant", "")} {
+		t.Run(name, func(t *testing.T) {
+			stale := t.TempDir()
+			running, stopped := newControlPlane(t, "", nil), newControlPlane(t, stale, nil)
+			running.expectNothingLost("at first", guarded)
+			stopped.serve(guarded.load(t))
+			stopped.save()
+			check := func(p *controlPlane) {
+				t.Helper()
+				p.expectTreatment(p.serve(lost.load(t)), url, "503", "a.test:8080/", "")
+				p.expectDiagnostic(lostTargetCode)
+			}
+			check(running)
+			check(running)
+			check(running.newPod())
+			check(newControlPlane(t, stale, nil))
+			newControlPlane(t, "", nil).expectNothingLost("the policy precedes its Tenant", lost)
+			running.newPod().expectNothingLost("the name is removed", lost.with("p", selecting("later")))
+			running.newPod().expectNothingLost("the route is removed", lost.with("route", ""))
+			running.newPod().expectNothingLost("the new name is added", guarded.with("tenant", tenant("finance", "red")).with("p", selecting("bank, finance")))
+			running.expectNothingLost("the Tenant returns", guarded)
+			running.expectNothingLost("the namespace leaves the Tenant", guarded.with("tenant", tenant("bank", "blue")))
+		})
+	}
+}

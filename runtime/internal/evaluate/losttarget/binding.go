@@ -77,16 +77,16 @@ func (in *Round) binds(policy *ir.RoutePolicy, l *record) bool {
 		return o == nil || namesPolicy(o, l.Policy)
 	}
 	if o == nil { // Nor did it remove its labels.
-		return selectsLabels(policy, l.Labels)
+		return slices.ContainsFunc(specOf(policy).TargetSelectors, func(s v1alpha1.TargetSelector) bool {
+			return matchesLabels(s, l.Labels) && in.coversTenant(s, l)
+		})
 	}
 	return len(specOf(policy).TargetSelectors) > 0 && !isRelabeled(policy, l.Labels, o.Labels)
 }
 
-func selectsLabels(policy *ir.RoutePolicy, set labels.Set) bool {
-	return slices.ContainsFunc(specOf(policy).TargetSelectors, func(s v1alpha1.TargetSelector) bool {
-		selector, err := metav1.LabelSelectorAsSelector(&metav1.LabelSelector{MatchLabels: s.MatchLabels, MatchExpressions: s.MatchExpressions})
-		return err != nil || selector.Matches(set) // An invalid selector could mean any route.
-	})
+func matchesLabels(s v1alpha1.TargetSelector, set labels.Set) bool {
+	selector, err := metav1.LabelSelectorAsSelector(&metav1.LabelSelector{MatchLabels: s.MatchLabels, MatchExpressions: s.MatchExpressions})
+	return err != nil || selector.Matches(set) // An invalid selector could mean any route.
 }
 
 // isRelabeled reports whether a label changed that the policy's selectors read. Other labels do not count: a Helm release that

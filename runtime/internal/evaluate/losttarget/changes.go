@@ -82,7 +82,8 @@ func (in *Round) changedRoutes(was, now *ir.VirtualHost) (routes []*ir.Route) {
 	// has lost no target while the same parent serves it and neither is edited.
 	sameParent := !in.isEdited(parentOf(was).Object)
 	staysAttached := func(r *ir.Route) bool {
-		if slices.ContainsFunc(r.Policies, in.addsUnmatched) { // The rule may have lost its policy instead.
+		mayLosePolicy := slices.ContainsFunc(r.Policies, in.addsUnmatched) || in.losesTenant(r.Origins[0])
+		if mayLosePolicy {
 			return false
 		}
 		return sameParent && len(r.Origins) == 1 && served[sourceRule{r.Origins[0], r.Rule}] && !in.isEdited(r.Origins[0])
@@ -154,6 +155,7 @@ func (in *Round) bindingsTo(policy *ir.RoutePolicy, v *ir.VirtualHost, r *ir.Rou
 func (in *Round) newSelectedRecord(policy *ir.RoutePolicy, route *snapshot.Object) *record {
 	selected := in.newRecord(policy, target{Object: route.Ref}, bySelector)
 	selected.Labels = route.Labels
+	selected.Tenant = in.earlierTenant(route.Ref)
 	return selected
 }
 

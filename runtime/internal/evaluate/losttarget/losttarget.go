@@ -9,7 +9,8 @@
 //  3. It records the requests of those routes as areas, which outlive the routes and the process (record.go).
 //  4. It returns the requests in all areas that now reach a backend without the policy's guards. The evaluator closes them.
 //
-// TCP and TLS routes are simpler, and take the first three steps in streams.go. unmatched.go covers a typo in the policy itself.
+// TCP and TLS routes are simpler, and take the first three steps in streams.go. unmatched.go covers a typo in the policy itself,
+// and tenants.go the loss of the Tenant by which it selects routes.
 //
 // In this package, a parent is a Host, Gateway, ListenerSet or listener: a target whose policies apply to all of its routes.
 package losttarget
@@ -23,6 +24,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/object"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -33,7 +35,9 @@ type Baseline struct {
 	Admitted *snapshot.Snapshot
 	// Program is compiled from Admitted, and has no closures. It is nil after a restart.
 	Program *ir.Program
-	Lost    Set
+	// Grants are the tenants of Program, or nil.
+	Grants *tenancy.Grants
+	Lost   Set
 }
 
 // Round is one compile of the evaluator.
@@ -53,6 +57,8 @@ type Round struct {
 	bySource map[snapshot.Ref][]*ir.RoutePolicy
 	// selections caches selectionOf.
 	selections map[snapshot.Ref]*selection
+	// tenantChanges caches tenants.
+	tenantChanges *tenantChanges
 }
 
 // Tracker finds lost targets. Each update starts again from the baseline, so a round that is not served leaves no trace. The zero
@@ -181,7 +187,9 @@ func (in *Round) recompileBaseline() *ir.Program {
 	}
 	objects := stored.Derive(secrets, nil, nil)
 	objects.Forget()
-	return in.Result.Intermediate.Compiler.Preview(nil).Compile(objects).Program
+	compiler := in.Result.Intermediate.Compiler.Preview(nil)
+	compiler.AssumeTenants(in.tenants().removed())
+	return compiler.Compile(objects).Program
 }
 
 func (in *Round) admitted(ref snapshot.Ref) *snapshot.Object {

@@ -61,7 +61,7 @@ func (p *placement) addRoute(r *ir.Route, parents []target) {
 func (p *placement) remainingAreas(l *record) (areas []lostArea) {
 	for _, a := range l.Areas {
 		if a.IsStream() {
-			if l.Awaits != nil || p.isLostStream(l.Target) {
+			if p.isUnselected(l) || p.isLostStream(l.Target) {
 				areas = append(areas, a)
 			}
 			continue
@@ -96,7 +96,7 @@ func (p *placement) leftByOwnEdit(t target, route snapshot.Ref) bool {
 
 // isLost reports whether the requests that a route had under a parent have lost the policy, and have not just moved with it.
 func (p *placement) isLost(l *record, parent target, route snapshot.Ref) bool {
-	if l.Awaits != nil {
+	if p.isUnselected(l) {
 		return true
 	}
 	if isParent(l.Target.Object) {
@@ -104,6 +104,9 @@ func (p *placement) isLost(l *record, parent target, route snapshot.Ref) bool {
 	}
 	return p.routes[l.Target] == nil || p.isDetached(l.Target, parent, route)
 }
+
+// isUnselected reports whether the policy has lost a target by accident, even if that is still served.
+func (in *Round) isUnselected(l *record) bool { return l.Awaits != nil || in.awaitsTenant(l) }
 
 // isLeftBehind reports whether an edit of a guarded parent cost it a route that still exists. If the Host admin.test becomes
 // admni.test, GET admin.test/ reaches the same Mapping through the wildcard Host, which has no policy.

@@ -27,6 +27,8 @@ type record struct {
 	// Version is the hash that the target had while it was attached. Labels are those by which it was selected.
 	Version string            `json:"version"`
 	Labels  map[string]string `json:"labels,omitempty"`
+	// Tenant is the one that a selected target belonged to, if any. See tenants.go.
+	Tenant string `json:"tenant,omitempty"`
 	// Awaits are the policy's entries without a match that keep a former target lost. See unmatched.go.
 	Awaits []string   `json:"awaits,omitempty"`
 	Areas  []lostArea `json:"areas"`

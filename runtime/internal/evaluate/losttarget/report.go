@@ -16,7 +16,8 @@ import (
 
 var codeLostTarget = snapshot.Notice.Code("CH-PROOF-017", "Requests of a RoutePolicy's lost target are closed",
 	"A target of a RoutePolicy with guards was deleted, renamed or detached, or an edit replaced it with a reference or selector that has no match. "+
-		"Its requests would reach a backend through another route or host without those guards, so they get status 503. The connections of a TCP or TLS route are closed. "+
+		"Or the Tenant by which the policy selected a route was deleted or renamed. "+
+		"Its requests would reach a backend without those guards, so they get status 503. The connections of a TCP or TLS route are closed. "+
 		"If a Wasm module generates the RoutePolicy, as from a SecurityPolicy, remove the target from that object. The "+
 		"requests get 503 until the object translates without errors.",
 	"Restore or correct the target. If its protection is no longer wanted, remove the target from the policy, or delete the policy.")
@@ -27,8 +28,8 @@ func (t *Tracker) Report(given *snapshot.Snapshot, result *translators.Result) (
 	if len(t.closed) == 0 {
 		return nil
 	}
-	in := &Round{Given: given, Result: result}
-	result.Statuses = slices.Clone(result.Statuses) // The compiler may reuse its slice.
+	in := &Round{Given: given, Result: result, Baseline: t.baseline}
+	result.Statuses = slices.Clone(result.Statuses)                   // The compiler may reuse its slice.
 	for _, b := range sortedBindings(t.closed) {
 		problem, help := in.describe(t.lost[b])
 		effect := "the requests that the policy guarded there get status 503"
@@ -51,6 +52,10 @@ func (t *Tracker) Report(given *snapshot.Snapshot, result *translators.Result) (
 func (in *Round) describe(l *record) (problem, help string) {
 	if l.Awaits != nil {
 		return "is no longer a target, and the new entry " + l.Awaits[0] + " has no match", "correct or remove that entry of spec.targetRefs or spec.targetSelectors"
+	}
+	if in.awaitsTenant(l) {
+		return fmt.Sprintf("is no longer selected, because Tenant %q does not exist or was rejected", l.Tenant),
+			"restore the Tenant, or replace or remove its name in spec.targetSelectors"
 	}
 	name := l.Target.Object.String()
 	problem = "is no longer attached to all the routes or hosts that it had"

@@ -31,11 +31,12 @@ func (in *Round) newlyLostStreams(before *ir.Program) (lost Set) {
 				continue
 			}
 			isRetargeted := func(f *ir.Feature) bool { return slices.ContainsFunc(f.Origins, in.addsUnmatched) }
-			if keepsTargets(now, c) && !slices.ContainsFunc(c.TCP.Features, isRetargeted) {
+			mayLosePolicy := slices.ContainsFunc(c.TCP.Features, isRetargeted) || slices.ContainsFunc(c.RouteOrigins(l), in.losesTenant)
+			if keepsTargets(now, c) && !mayLosePolicy {
 				continue
 			}
 			for _, r := range in.streamBindings(l, c) {
-				isLost := r.Awaits != nil || in.isLostStream(r.Target)
+				isLost := in.isUnselected(r) || in.isLostStream(r.Target)
 				if !isLost || !in.isBound(r) {
 					continue
 				}
