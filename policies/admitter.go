@@ -58,6 +58,10 @@ type Options struct {
 	Update func(*snapshot.Object) Update
 	// Now is the clock, which is used for the expiry of exceptions and the times of transitions. It defaults to time.Now.
 	Now func() time.Time
+	// ServicesOnly limits the Admitter to the deny and warn rules of the admission policies that name Service in match.kinds.
+	ServicesOnly bool
+	// ServicesReviewed is set if the webhook receives Services.
+	ServicesReviewed bool
 	// Forgetful turns off the decision cache of platform policies, so that they are evaluated on every object.
 	Forgetful bool
 	// Decided, if set, is called for each decision that changes. It must not block.

@@ -90,7 +90,7 @@ func (a *Admitter) mutate(ctx context.Context, e *objectState) *index.Document {
 	ps := a.state
 	sel := e.policies()
 	sel.prepare(ps.set, ps.cache)
-	if sel.mutations == nil {
+	if sel.mutations == nil || a.options.ServicesOnly { // The API server stores a Service without mutations.
 		return e.document
 	}
 	document := e.document

@@ -84,6 +84,7 @@ func (a *Admitter) newPolicyState(s *snapshot.Snapshot, supply *Supply, before *
 	for _, p := range ps.set.Policies {
 		switch {
 		case ps.enforcement(p) == "": // not evaluated at this enforcement point
+		case a.options.ServicesOnly && !isServicePolicy(p):
 		case p.IsMerge():
 			ps.mergePolicies = append(ps.mergePolicies, p)
 		case p.Tenant == "":
@@ -102,6 +103,9 @@ func (a *Admitter) newPolicyState(s *snapshot.Snapshot, supply *Supply, before *
 	ps.data, ps.store = data, index.NewStore(ps.index, data)
 	ps.diags = append(ps.diags, skipped...)
 	ps.diags = append(ps.diags, ps.noEffectWarnings()...)
+	if !a.options.ServicesReviewed {
+		ps.diags = append(ps.diags, ps.unenforcedServicePolicies(s)...)
+	}
 	for _, p := range ps.mergePolicies {
 		ps.checkMergePolicy(p)
 	}

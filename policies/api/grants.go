@@ -30,6 +30,11 @@ func validHost(h string) bool {
 	return h != "" && len(h) <= maxHost && h == strings.ToLower(h) && !strings.ContainsAny(strings.TrimPrefix(h, "*."), "* /:")
 }
 
+// IsGrantableHost reports whether a host pattern has an effect in spec.hosts of a Tenant.
+func IsGrantableHost(h string) bool {
+	return validHost(h) && exactHost.MatchString(strings.TrimPrefix(h, "*."))
+}
+
 func validPath(p tenancy.Path) bool {
 	return exactHost.MatchString(p.Host) && pathPrefix.MatchString(p.Prefix)
 }

@@ -25,7 +25,7 @@ var tasks = []struct {
 }{
 	{"Try Chancery:", []string{"demo"}},
 	{"Check manifests:", []string{"review", "check", "test", "replay", "explain", "routes", "diff", "compile"}},
-	{"Run a gateway:", []string{"serve", "entrypoint", "proxy", "status", "settings"}},
+	{"Run a gateway:", []string{"serve", "entrypoint", "proxy", "status", "settings", "tenants"}},
 	{"Write policies and translators:", []string{"policy", "module"}},
 }
 
@@ -174,8 +174,9 @@ var listedSettings = map[string]string{
 		envoy-max-heap-mib fleet-ca fleet-certificate fleet-key health-address health-family health-port incremental-listeners
 		keep-stalled-streams log-format log-level max-connections node-name pool ready-port shutdown-delay shutdown-grace
 		statsd statsd-entity-id statsd-flush-interval statsd-host statsd-port zone`,
-	"replay": installationSettings,
-	"status": "health-port namespace",
+	"replay":  installationSettings,
+	"status":  "health-port namespace",
+	"tenants": installationSettings,
 }
 
 // unlistedSettings are the settings that a control plane does not read. Its help lists all others.

@@ -522,6 +522,9 @@ admissionWebhook:
   # While the webhook is unreachable, Ignore stores objects without a review. Fail rejects creations and updates outside the
   # platform's namespaces and kube-system, and a Policy that can remove routes. See docs/reference/admission-webhook.md.
   failurePolicy: Ignore
+  # Also review new and edited Services outside the platform's namespaces and kube-system, with the policies that name Service in
+  # match.kinds. failurePolicy then applies to them too.
+  services: false
 
 # Chancery's own CRDs, in the group chancery.dev. Uninstalling keeps them and their objects. CRDs that were applied by hand or
 # belong to another release are not changed.

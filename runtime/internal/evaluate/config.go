@@ -37,6 +37,8 @@ type Config struct {
 	Point    policy.Point
 	// RoutePoint, if set, replaces Point for route and host policies.
 	RoutePoint policy.Point
+	// ServicesOnly is policies.Options.ServicesOnly.
+	ServicesOnly bool
 	// Stored is policies.Options.Stored.
 	Stored func(*snapshot.Object) []byte
 	// Update is policies.Options.Update.
@@ -45,6 +47,8 @@ type Config struct {
 	Shared *Shared
 	// Extender runs the Wasm modules; nil for none.
 	Extender translators.Extender
+	// KeepsCompiler leaves the compiler in the result of an Offline, which otherwise releases its caches.
+	KeepsCompiler bool
 	// Decided receives changed policy decisions, and Admitting each new admitter. Both may be nil.
 	Decided   func(decision.Transition)
 	Admitting func(*policies.Admitter)
@@ -72,6 +76,8 @@ func (c Config) NewAdmitter() *policies.Admitter {
 	o := policies.Options{Point: c.Point, Supply: c.Policies, AmbassadorID: s.AmbassadorID, Namespaces: s.PlatformNamespaces(), Decided: c.Decided,
 		Tenancy: tenancy.Mode(s.Tenancy), RoutePoint: c.RoutePoint, ClusterDomain: s.ClusterDomain, Foreign: installation.Of(s).Ignored, Stored: c.Stored}
 	o.Update = c.Update
+	o.ServicesOnly = c.ServicesOnly
+	o.ServicesReviewed = s.WebhookServices
 	if c.Shared != nil {
 		o.History, o.Previous = c.Shared.store().PolicyHistory, c.Shared.store().LastAdmitted
 	}

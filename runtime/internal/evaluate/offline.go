@@ -89,7 +89,9 @@ func (o *Offline) Evaluate(ctx context.Context, s *snapshot.Snapshot, static boo
 		diagnostics = append(diagnostics, m.Findings()...)
 	}
 	r.Diagnostics = snapshot.SortDiagnostics(diagnostics)
-	r.Intermediate.Compiler = nil // releases its caches
+	if !o.KeepsCompiler {
+		r.Intermediate.Compiler = nil // releases its caches
+	}
 	return r, nil
 }
 

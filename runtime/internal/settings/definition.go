@@ -48,6 +48,8 @@ var definitions = []*Definition{
 	text("publish-addresses", "", "Comma-separated `list` of IP addresses and hostnames to publish in Ingress status. Overrides --publish-service.", func(s *Settings) *string { return &s.PublishAddresses }),
 	prefix("gateway-addresses", "Range of local addresses, such as 10.246.0.0/16, from which each Gateway gets its own. If unset, Gateways share --bind-address.", func(s *Settings) *netip.Prefix { return &s.GatewayAddresses }, "CLUSTER_ANY_RANGE"),
 	optionalHostPort("webhook-address", "Listen address of the admission webhook, such as 0.0.0.0:9443. Disabled if unset.", func(s *Settings) *string { return &s.WebhookAddress }),
+	flag("webhook-services", "Declare that the API server sends Services to the admission webhook. Otherwise, a policy that denies Services gets a warning in a cluster.",
+		func(s *Settings) *bool { return &s.WebhookServices }),
 	optionalHostPort("apiext-address", "Listen address of the conversion webhook, such as 0.0.0.0:9444. Disabled if unset. Requires the RBAC rules and Service in beside.yaml.", func(s *Settings) *string { return &s.ApiextAddress }),
 	text("apiext-service", "chancery-apiext", "Service in Chancery's namespace that routes to --apiext-address.", func(s *Settings) *string { return &s.ApiextService }),
 	address("bind-address", "0.0.0.0", "Address that every listener binds to. :: accepts IPv6 and IPv4.", func(s *Settings) *string { return &s.BindAddress }, "AMBASSADOR_ENVOY_BIND_ADDRESS"),

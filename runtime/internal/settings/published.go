@@ -15,7 +15,8 @@ var publishedNames = []string{
 	"default-certificate", "serve-without-sni", "ingress-secret-namespaces", "external-name-backends",
 	"ignore-other-installations", "shared-route-configs", "publish-diagnostics", "zone-routing", "ipv6-only",
 	"route-metrics", "traffic-attribution", "bind-address", "request-headers-timeout", "tls-handshake-timeout", "health-port",
-	"contact", // It is only printed, so it may be a URL.
+	"webhook-services", // It decides about a warning.
+	"contact",          // It is only printed, so it may be a URL.
 }
 
 // IsSet reports whether a flag, an environment variable, the settings file or Inherit has set the named setting.

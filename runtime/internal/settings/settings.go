@@ -45,6 +45,8 @@ type Settings struct {
 	DefaultListeners bool
 	// WebhookAddress is where admission reviews are answered; "" for nowhere.
 	WebhookAddress string
+	// WebhookServices is set if the API server sends Services to the webhook.
+	WebhookServices bool
 	// WebhookConfiguration names the webhook configurations that receive the CA bundle.
 	WebhookConfiguration string
 	// ApiextAddress is where conversion reviews are answered beside the gateway; "" for nowhere. ApiextService is the Service

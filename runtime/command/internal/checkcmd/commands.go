@@ -1,4 +1,5 @@
-// Package checkcmd implements the commands that evaluate manifests once: check, compile, diff, explain, replay, review, routes and test.
+// Package checkcmd implements the commands that evaluate manifests once: check, compile, diff, explain, replay, review, routes,
+// tenants and test.
 package checkcmd
 
 import (
@@ -19,6 +20,7 @@ func Commands(env *cli.Env) []*cobra.Command {
 		discover.Previewing(env, explainCommand),
 		discover.Previewing(env, testCommand),
 		discover.Previewing(env, replayCommand),
+		session.Previewing(env, tenantsCommand),
 		reviewCommand(session.New(env)),
 	}
 }

@@ -36,6 +36,8 @@ type InputFlags struct {
 	SeparateAdopted bool
 	// Checking is set for the check command, in which Wasm modules also validate objects before they are compiled.
 	Checking bool
+	// AddsTenants is set if the command evaluates Tenants that the input lacks, so that --cluster must list the Pods.
+	AddsTenants bool
 	// mayLackModules is set if the installation of --cluster can have Wasm modules that the command has not loaded.
 	mayLackModules bool
 	// DistrustsModules, if set, reports whether a directory must not supply the bundled Wasm modules.
@@ -196,5 +198,5 @@ func (sess *Session) moduleKinds(ctx context.Context, s *snapshot.Snapshot) ([]s
 }
 
 func (sess *Session) hasTenants(s *snapshot.Snapshot) bool {
-	return setup.HasTenants(sess.Env, sess.activePolicies, s)
+	return sess.Input.AddsTenants || setup.HasTenants(sess.Env, sess.activePolicies, s)
 }

@@ -47,3 +47,8 @@
   scope: "*"
 {{- end }}
 {{- end }}
+
+{{- /* Not empty if the webhook receives Services. With scope.singleNamespace, it reviews only a namespace of the platform. */}}
+{{- define "chancery.reviewsServices" }}
+{{- if and .Values.admissionWebhook.services (not .Values.scope.singleNamespace) }}true{{ end }}
+{{- end }}

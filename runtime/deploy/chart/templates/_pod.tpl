@@ -138,6 +138,7 @@ spec:
     {{- if $webhook }}
     {{- $_ := set $env "CHANCERY_WEBHOOK_ADDRESS" "0.0.0.0:9443" }}
     {{- $_ := set $env "CHANCERY_WEBHOOK_CONFIGURATION" (include "chancery.webhookName" $) }}
+    {{- if include "chancery.reviewsServices" $ }}{{ $_ := set $env "CHANCERY_WEBHOOK_SERVICES" "true" }}{{ end }}
     {{- end }}
     {{- if $.Values.zoneRouting }}
     {{- $_ := set $env "CHANCERY_ZONE_ROUTING" "true" }}

@@ -87,6 +87,32 @@ webhooks:
   {{- end }}
   {{- end }}
 {{- end }}
+{{- if include "chancery.reviewsServices" . }}
+{{- $platform := fromJsonArray (include "chancery.platformNamespaces" (list . "admissionWebhook.services")) }}
+{{- $exempt := concat $platform (list (include "chancery.namespace" .) "kube-system") | uniq }}
+- name: services.admission.chancery.dev
+  admissionReviewVersions: [v1]
+  sideEffects: None
+  failurePolicy: {{ default "Ignore" .Values.admissionWebhook.failurePolicy }}
+  matchPolicy: Exact
+  timeoutSeconds: 5
+  clientConfig:
+    service: {name: chancery-webhook, namespace: {{ include "chancery.namespace" . }}}
+  matchConditions:
+  - name: outside-the-platform
+    expression: {{ printf "!(request.namespace in %s)" (toJson $exempt) | quote }}
+  # A Service has no generation. A cloud's controller must be able to add and remove its finalizer while the webhook is down.
+  - name: changes-what-policies-read
+    expression: >-
+      request.operation == 'CREATE' || object.spec != oldObject.spec ||
+      ['labels', 'annotations'].exists(field, object.metadata[?field] != oldObject.metadata[?field])
+  rules:
+  - apiGroups: [""]
+    apiVersions: [v1]
+    operations: [CREATE, UPDATE]
+    resources: [services]
+    scope: Namespaced
+{{- end }}
 ---
 # Applies the mutations of policies when objects are stored.
 apiVersion: admissionregistration.k8s.io/v1

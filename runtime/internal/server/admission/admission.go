@@ -50,6 +50,7 @@ type Reviewer struct {
 
 	mu       sync.Mutex
 	admitter *policies.Admitter // of the webhook enforcement point; it keeps its caches between reviews
+	services serviceAdmitter
 
 	// generating guards extender and defaults. It is apart from mu, so that a slow Wasm module delays no review of a built-in kind.
 	generating sync.Mutex
@@ -122,6 +123,7 @@ func (a *Reviewer) Review(ctx context.Context, mutate bool, text []byte) (respon
 	switch own := a.ownRequest(q); {
 	case own == nil,
 		mutate && own.Operation == "DELETE",
+		mutate && a.usesServiceRules(own),
 		mutate && classify(q) == metadataChange:
 		outcome, review.Response = webhook.Passed, &admissionResponse{UID: q.UID, Allowed: true}
 	case mutate:
@@ -157,6 +159,9 @@ func (a *Reviewer) Review(ctx context.Context, mutate bool, text []byte) (respon
 // validate evaluates the object, and the configuration with it. An edit of labels or annotations is rejected only for errors that
 // the stored version does not have, so that controllers can still update a rejected object.
 func (a *Reviewer) validate(ctx context.Context, q *admissionRequest) *admissionResponse {
+	if a.usesServiceRules(q) {
+		return a.validateService(q)
+	}
 	run := func(q *admissionRequest, tolerate func(problem.VersionKey) bool) *admissionResponse {
 		r := a.evaluatePolicies(q, tolerate)
 		q.progress.save(r)

@@ -23,6 +23,12 @@ func (a *Reviewer) ownRequest(q *admissionRequest) *admissionRequest {
 	if q.SubResource != "" || q.Operation == "CONNECT" || classify(q) == noChange {
 		return nil
 	}
+	if a.usesServiceRules(q) {
+		if a.reviewsService(q) {
+			return q
+		}
+		return nil
+	}
 	if a.ours(a.live(), q) {
 		return q
 	}

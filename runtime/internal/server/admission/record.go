@@ -14,6 +14,11 @@ func (a *Reviewer) record(q *admissionRequest, r *admissionResponse) {
 	if a.Audit == nil {
 		return
 	}
+	// The routine edits of all Services would crowd out the records about routes.
+	isUneventful := r.verdict() == auditlog.Allowed && len(r.added) == 0
+	if isUneventful && a.usesServiceRules(q) {
+		return
+	}
 	review := auditlog.Admission{User: q.UserInfo.Username, Operation: q.Operation, DryRun: q.DryRun, Verdict: r.verdict()}
 	review.Ref = snapshot.Ref{Kind: q.Kind.Kind, Namespace: q.Namespace, Name: q.Name}
 	review.Object = q.subject()

@@ -52,3 +52,48 @@ func TestEditThatCostsAServiceGetsAWarning(t *testing.T) {
 		})
 	}
 }
+
+func TestServiceIsRejectedOnlyForANewViolationOfAPolicyThatNamesTheKind(t *testing.T) {
+	t.Parallel()
+	service := func(metadata, kind string, port int) string {
+		return fmt.Sprintf(`{apiVersion: v1, kind: Service, metadata: {name: s, %s}, spec: {type: %s, ports: [{port: %d}]}}`, metadata, kind, port)
+	}
+	const team, denial = "namespace: shop", "use the gateway"
+	forAllKinds := policyWith(fmt.Sprintf("rego: %q", "package chancery.admission.all\ndeny contains \"no owner\" if input.object.metadata.name == \"s\""))
+	c := newCluster(t, strings.Replace(forAllKinds, "name: rule", "name: all", 1), policyWith(fmt.Sprintf("match: {kinds: [Service]}, rego: %q",
+		"package chancery.admission.rule\ndeny contains \""+denial+"\" if input.object.spec.type == \"LoadBalancer\"")))
+	c.reviewer.config().Settings.WebhookServices = true
+	private, public := service(team, "ClusterIP", 80), service(team, "LoadBalancer", 80)
+	c.expect(public, "", false, denial)
+	c.expect(public, private, false, denial)
+	c.expect(service(team, "LoadBalancer", 81), public, true, denial)
+	c.expect(private, "", true, "")
+	c.expect(service(team+`, annotations: {getambassador.io/config: "{apiVersion: getambassador.io/v3alpha1, kind: Mapping, name: m, prefix: 3}"}`, "ClusterIP", 80), "", true, "")
+	c.expect(service("namespace: edge", "LoadBalancer", 80), "", true, "")
+	c.expect(service("namespace: kube-system", "LoadBalancer", 80), "", true, "")
+}
+
+func TestPolicyThatDeniesServicesGetsAWarningUnlessTheWebhookReceivesThem(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		rule, metadata       string
+		isReceived, isWarned bool
+	}{
+		"in a cluster":   {"deny", "uid: u, ", false, true},
+		"with the value": {"deny", "uid: u, ", true, false},
+		"only warns":     {"warn", "uid: u, ", false, false},
+		"in a file":      {"deny", "", false, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t)
+			c.reviewer = reviewerFor(&settings.Settings{AmbassadorID: "default", Namespace: "edge", WebhookServices: test.isReceived})
+			c.store()
+			rego := "package chancery.admission.rule\n" + test.rule + ` contains "no" if input.object.spec.type == "NodePort"`
+			policy := policyWith(fmt.Sprintf("match: {kinds: [Service]}, rego: %q", rego))
+			_, text := c.review(strings.Replace(policy, "name: rule", test.metadata+"name: rule", 1), "")
+			if strings.Contains(text, "does not receive Services") != test.isWarned {
+				t.Errorf("got %q", text)
+			}
+		})
+	}
+}
