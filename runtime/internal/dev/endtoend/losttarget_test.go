@@ -276,9 +276,11 @@ func TestGuardOutlivesTheTenantThatItSelects(t *testing.T) {
 			newControlPlane(t, "", nil).expectNothingLost("the policy precedes its Tenant", lost)
 			running.newPod().expectNothingLost("the name is removed", lost.with("p", selecting("later")))
 			running.newPod().expectNothingLost("the route is removed", lost.with("route", ""))
+			pod := running.newPod()
+			pod.expectTreatment(pod.serve(lost.with("route", adminMapping("red/v2", "", "t.test")).load(t)), url, "503")
 			running.newPod().expectNothingLost("the new name is added", guarded.with("tenant", tenant("finance", "red")).with("p", selecting("bank, finance")))
 			running.expectNothingLost("the Tenant returns", guarded)
-			running.expectNothingLost("the namespace leaves the Tenant", guarded.with("tenant", tenant("bank", "blue")))
+			running.expectNothingLost("the namespace leaves the Tenant", guarded.edited(t, "tenant", "[red]", "[blue]", "t.test", "blue.test"))
 		})
 	}
 }

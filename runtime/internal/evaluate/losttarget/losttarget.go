@@ -106,7 +106,7 @@ func (t *Tracker) Update(in *Round) (closing []access.Widening) {
 func (t *Tracker) unguardedRequests(in *Round, l *record, policy *ir.RoutePolicy) (closing []access.Widening) {
 	for i := range l.Areas {
 		for _, w := range t.tables.Unguarded(&l.Areas[i].Area, policy) {
-			if !in.MayClose(l.Policy, &w) {
+			if !in.MayClose(l.Policy, &w) || in.isOffboarded(l, &w) {
 				continue
 			}
 			w.Cause = l.Policy

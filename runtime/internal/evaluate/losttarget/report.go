@@ -29,7 +29,7 @@ func (t *Tracker) Report(given *snapshot.Snapshot, result *translators.Result) (
 		return nil
 	}
 	in := &Round{Given: given, Result: result, Baseline: t.baseline}
-	result.Statuses = slices.Clone(result.Statuses)                   // The compiler may reuse its slice.
+	result.Statuses = slices.Clone(result.Statuses) // The compiler may reuse its slice.
 	for _, b := range sortedBindings(t.closed) {
 		problem, help := in.describe(t.lost[b])
 		effect := "the requests that the policy guarded there get status 503"

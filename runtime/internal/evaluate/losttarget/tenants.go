@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	policyapi "github.com/chancery-gateway/chancery/policies/api"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
@@ -77,6 +78,18 @@ func (in *Round) awaitsTenant(l *record) bool {
 		return false
 	}
 	return !in.selectionOf(l.Policy).routes[l.Target.Object]
+}
+
+// isOffboarded reports whether a route and its Tenant are both gone, and the platform's own route takes the requests. A team's
+// route does not count: after a rename of the Tenant, its route for / must not open the deleted /admin.
+func (in *Round) isOffboarded(l *record, w *access.Widening) bool {
+	if !in.tenants().isMissing(l.Tenant) || in.existing(l.Target.Object) != nil {
+		return false
+	}
+	return !slices.ContainsFunc(w.Origins, func(o ir.Origin) bool {
+		_, isPlatform := in.Result.Intermediate.Compiler.Owner(o.Namespace)
+		return !isPlatform
+	})
 }
 
 // namesTenant reports whether a selector of the policy lists the Tenant of a record, and matches its labels.
