@@ -28,6 +28,7 @@ func nginxRoute(t *testing.T, name, features string) *ir.Route {
 // nginxHost returns a probe, the routes /upgrade and /a with the features, and further routes.
 func nginxHost(t *testing.T, features string, more ...*ir.Route) []*ir.Route {
 	probe := featureRoute(t, "probe", "")
+	probe.Role = ir.RoleProbe
 	probe.Origins = []ir.Origin{{Group: "getambassador.io", Kind: "Module", Name: "ambassador"}}
 	return append([]*ir.Route{probe, nginxRoute(t, "upgrade", features), nginxRoute(t, "a", features)}, more...)
 }
