@@ -40,6 +40,8 @@ type overlapResult struct {
 	made   []*heirRoutes
 	notes  []ruleNote
 	set    *copySet
+	// overtaken has the result of overtakenRegexes.
+	overtaken []snapshot.Diagnostic
 }
 
 // inheritance identifies the routes that give a heir the guards of a rule. Copies for some requests have their paths.
@@ -89,6 +91,7 @@ func (s *Stage) GuardOverlaps(objects *snapshot.Snapshot, program *ir.Program) (
 		sets: map[string]*copySet{}, chunks: map[pathsKey][][]ir.ValueMatch{}}
 	var used []*heirRoutes
 	var notes []ruleNote
+	var diagnostics []snapshot.Diagnostic
 	liveSets := map[string]*copySet{}
 	shared := map[routecache.List]overlapResult{}
 	out := c.tables.Routes(program, func(t *ir.RouteTable[overlapResult]) {
@@ -103,6 +106,7 @@ func (s *Stage) GuardOverlaps(objects *snapshot.Snapshot, program *ir.Program) (
 		}
 		used = append(used, t.State.made...)
 		notes = append(notes, t.State.notes...)
+		diagnostics = append(diagnostics, t.State.overtaken...)
 		if set := t.State.set; set != nil && liveSets[set.key] != set {
 			liveSets[set.key] = set
 			used = append(used, set.made...)
@@ -112,7 +116,6 @@ func (s *Stage) GuardOverlaps(objects *snapshot.Snapshot, program *ir.Program) (
 	c.evict(used)
 	c.rules.Sweep(program.RouteConfigs)
 
-	var diagnostics []snapshot.Diagnostic
 	for _, made := range used {
 		diagnostics = append(diagnostics, made.diagnostics...)
 		notes = append(notes, made.notes...)
@@ -183,6 +186,9 @@ func (p *overlapPass) guard(host *ir.VirtualHost) overlapResult {
 		}
 	}
 	t.guardHeaderRules()
+	if isShared := host.Parents != nil; isShared {
+		result.overtaken = overtakenRegexes(t.rules)
+	}
 	result.made = t.made
 	result.set = p.copiesOf(t.rules)
 	var routes []*ir.Route
