@@ -23,7 +23,7 @@ const (
 
 // compileAsInstalled compiles with the settings of the install manifest.
 func compileAsInstalled(t *testing.T, input string) *translators.Result {
-	f := emissary.New(emissary.Options{Namespace: "edge", DefaultListeners: true, ReserveBindPorts: true})
+	f := emissary.New(emissary.Options{Namespace: "edge", DefaultListeners: true, GatewayServiceTemplate: "main"})
 	gateways := gatewayapi.New(f, gatewayapi.Options{Services: &gatewayapi.Services{Template: "main", SharedPorts: []int32{8080, 8443}}})
 	return translators.New(translators.Options{FrontEnds: []translators.FrontEnd{f, ingress.New(f), gateways}}).Compile(load(t, "in.yaml", gatewayBase+input))
 }

@@ -47,7 +47,8 @@ func (g annotatedGateway) compile(t *testing.T, options gatewayapi.Options) *tra
 		manifestOf("IngressClass", adoptingName, "controller: chancery.dev/ingress-controller") + manifestOf("Ingress", "shop", plainIngress) +
 		manifestOf("HTTPRoute", "moved", "parentRefs: [{name: g, namespace: "+namespace+"}], hostnames: [shop.test], "+
 			"rules: [{matches: [{path: {value: /moved}}], filters: [{type: RequestRedirect, requestRedirect: {hostname: new.test}}]}]")
-	f := emissary.New(emissary.Options{Namespace: "edge", DefaultListeners: true, AdoptGatewayClasses: []string{"vendor"}})
+	template := cmp.Or(options.Services, &gatewayapi.Services{}).Template
+	f := emissary.New(emissary.Options{Namespace: "edge", DefaultListeners: true, AdoptGatewayClasses: []string{"vendor"}, GatewayServiceTemplate: template})
 	compiler := translators.New(translators.Options{FrontEnds: []translators.FrontEnd{f, ingress.New(f), gatewayapi.New(f, options)}})
 	return compiler.Compile(load(t, "in.yaml", gatewayBase+sharingSetup+input+g.others))
 }
@@ -81,7 +82,11 @@ func TestGatewayThatServesIngressesHasTheirAddress(t *testing.T) {
 			status := statusOf(t, r, "Gateway", "edge", "g")
 			testenv.Equal(t, "conditions", conditions(status.Conditions), []string{"Accepted", "Programmed"})
 			testenv.Equal(t, "has its own address", len(status.Addresses) > 0 || status.Service != nil && !status.Service.Shared, false)
-			simtest.Expect(t, r.Program, "GET http://shop.test:8080/moved", simtest.Redirect(302, "http://new.test:8080/moved"))
+			location := "http://new.test/moved"
+			if c.options.Services == nil {
+				location = "http://new.test:8080/moved"
+			}
+			simtest.Expect(t, r.Program, "GET http://shop.test:8080/moved", simtest.Redirect(302, location))
 			simtest.Expect(t, r.Program, "GET http://shop.test:8080/", simtest.From("Ingress/app/shop"))
 		})
 	}
@@ -101,7 +106,7 @@ func TestAnnotationWithoutEffectIsReportedAndMovesNoGateway(t *testing.T) {
 		"a team's Gateway": {annotatedGateway{namespace: "app", listeners: sharingHTTP}, ignored + "app is not a namespace of the platform"},
 		"adopted class":    {annotatedGateway{class: "vendor"}, ignored + "the Gateway's class belongs to another controller"},
 		"pool":             {annotatedGateway{class: "pooled"}, ignored + "the Gateway's class has a parametersRef"},
-		"port 80":          {annotatedGateway{listeners: sharingHTTP + ", " + port80}, ignored + "the Gateway has a listener on port 80 or 443"},
+		"internal on 80":   {annotatedGateway{listeners: port80, spec: "infrastructure: {annotations: {" + internalOnGKE + "}}"}, "CH-GATEWAY-061"},
 		"other protocol":   {annotatedGateway{listeners: "{name: a, port: 8443, protocol: HTTP}"}, ignored + "the Gateway has no listener for"},
 		"fixed address":    {annotatedGateway{spec: "addresses: [{value: 192.0.2.1}]"}, ignored + "the Gateway requests an address"},
 		"Listener":         {annotatedGateway{others: listener}, ignored + "Listener/edge/l replaces the default listeners"},
@@ -149,6 +154,10 @@ func TestListenerWhoseClientSettingsDifferFromTheIngressesIsClosed(t *testing.T)
 		"no proxies":               {own: "trustedProxies: []", ofIngresses: "trustedHops: 1", closed: both},
 		"overridden by the Module": {own: proxies, ofIngresses: proxies, others: module, closed: both},
 		"one port":                 {own: "ports: {8080: {proxyProtocol: true}}", closed: "http"},
+		"its other number":         {own: "ports: {80: {proxyProtocol: true}}", closed: "http"},
+		"equal for both numbers":   {own: "ports: {80: {trustedHops: 1}}", ofIngresses: "ports: {8080: {trustedHops: 1}}"},
+		"TLS ends for 80":          {own: "tlsTerminatedPorts: [80]", closed: "http"},
+		"certificates on 443":      {spec: "tls: {frontend: {default: {}, perPort: [{port: 8443, tls: {}}, {port: 443, tls: {validation: {" + ca + "}}}]}}", closed: "https"},
 		"one port of Ingresses":    {own: "trustedHops: 1", ofIngresses: "ports: {8080: {trustedHops: 1}}", closed: "https"},
 		"one listener":             {own: "listeners: {https: {minTLSVersion: '1.3'}}", closed: "https"},
 		"invalid":                  {own: "trustedHops: many", closed: both},
@@ -168,9 +177,12 @@ func TestListenerWhoseClientSettingsDifferFromTheIngressesIsClosed(t *testing.T)
 			}
 			testenv.Equal(t, "closed listeners", strings.Join(closed, " "), c.closed)
 			testenv.Equal(t, "errors", strings.Count(fmt.Sprint(problemsOfGateway(r)), "CH-GATEWAY-062"), len(closed))
-			want := simtest.Redirect(302, "http://new.test:8080/moved")
+			want := simtest.Redirect(302, "http://new.test/moved")
 			if slices.Contains(closed, "http") {
 				want = simtest.Status(503)
+			}
+			if strings.HasPrefix(name, "certificates") { // Clear text must not skip them.
+				want = simtest.Redirect(308, "https://shop.test:443/moved")
 			}
 			simtest.Expect(t, r.Program, "GET http://shop.test:8080/moved", want)
 			simtest.Expect(t, r.Program, "GET http://shop.test:8080/", simtest.From("Ingress/app/shop"))
@@ -185,4 +197,31 @@ func TestMissingClientSettingsDoNotLeaveAPathToAnIngress(t *testing.T) {
 	simtest.Expect(t, r.Program, "GET http://shop.test:8080/moved", simtest.Status(503))
 	simtest.Expect(t, r.Program, "GET https://shop.test:8443/moved", simtest.Status(503))
 	simtest.Expect(t, r.Program, "GET https://shop.test:8443/", simtest.From("Ingress/app/shop")) // with the Gateway's certificate
+}
+
+func TestOnlyAServiceInUseKeepsAGatewayFromSharing(t *testing.T) {
+	t.Parallel()
+	standard := strings.Replace(sharingHTTP, "8080", "80", 1)
+	name := statusOf(t, annotatedGateway{value: "false"}.compile(t, onlyOwnServices), "Gateway", "edge", "g").Service.Name
+	for subject, c := range map[string]struct {
+		listeners, annotations string
+		shares                 bool
+	}{
+		"in use":                 {sharingHTTP, `chancery.dev/in-use: "true"`, false},
+		"left":                   {standard, `chancery.dev/in-use: "false"`, true},
+		"0.16.0 has shared":      {sharingHTTP, "", true},
+		"0.16.0 could not share": {standard, "", false},
+	} {
+		t.Run(subject, func(t *testing.T) {
+			t.Parallel()
+			service := fmt.Sprintf("---\n{apiVersion: v1, kind: Service, metadata: {name: %s, namespace: edge, annotations: {%s}}, spec: {ports: [{port: 80}]}}\n", name, c.annotations)
+			options := gatewayapi.Options{Services: &gatewayapi.Services{Template: "main", SharedPorts: []int32{8080, 8443}}}
+			r := annotatedGateway{listeners: c.listeners, others: service}.compile(t, options)
+			status := statusOf(t, r, "Gateway", "edge", "g")
+			testenv.Equal(t, "shares", status.ServesIngresses, c.shares)
+			testenv.Equal(t, "keeps its Service", status.Service.Name == name && status.Service.IsRetiring, !c.shares)
+			testenv.Equal(t, "names the Service", strings.Contains(fmt.Sprint(problemsOfGateway(r)), name), !c.shares)
+			simtest.Expect(t, r.Program, "GET http://shop.test:8080/", simtest.From("Ingress/app/shop"))
+		})
+	}
 }

@@ -31,6 +31,7 @@ func (c *Compiler) confineObjects(x *compilation) {
 		c.linker.SetGrants(grants)
 		if grants != nil {
 			c.tenancy.OwnsService = c.ownsService
+			c.tenancy.IsOnSharedAddress = c.isOnSharedAddress
 			c.tenancy.WasServed = c.options.WasServed
 			c.tenancy.KeepExcess = c.isPreview
 			c.tenancy.AmbassadorID = c.installation().AmbassadorID
@@ -218,4 +219,14 @@ func (c *Compiler) ownsService(s *snapshot.Snapshot, o *snapshot.Object) bool {
 	}
 	f := front.Lower(o, snapshot.NewView(s))
 	return f != nil && f.Status != nil && f.Status.Service != nil && !f.Status.Service.Shared
+}
+
+// sharingFrontEnd has objects that can share the address of Ingresses.
+type sharingFrontEnd interface {
+	IsOnSharedAddress(*snapshot.Object, *snapshot.View) bool
+}
+
+func (c *Compiler) isOnSharedAddress(s *snapshot.Snapshot, o *snapshot.Object) bool {
+	front, canShare := c.byKind[o.GroupKind()].(sharingFrontEnd)
+	return canShare && front.IsOnSharedAddress(o, snapshot.NewView(s))
 }

@@ -148,7 +148,7 @@ var descriptions = map[string]map[string]string{
 		"apiKey.clientHeader":  "Request header in which the backend receives the client's name. The default is none.",
 
 		"basicAuth": "Requires a user name and password from an htpasswd file in a Secret.",
-		"basicAuth.secretRef": "Secret with an htpasswd file under the key htpasswd, or else .htpasswd or users. bcrypt " +
+		"basicAuth.secretRef": "Secret with an htpasswd file under the key htpasswd, or else .htpasswd, users or auth. bcrypt " +
 			"(htpasswd -B) can have a cost of up to 14. SHA-256 and SHA-512 (-2, -5) must have fewer than 1,000,000 rounds.",
 		"basicAuth.realm":      "Realm in the WWW-Authenticate header of a 401 response.",
 		"basicAuth.userHeader": "Request header in which the backend receives the user name. The default is none.",

@@ -1222,7 +1222,7 @@ spec:
                       nullable: true
                       type: string
                     secretRef:
-                      description: Secret with an htpasswd file under the key htpasswd, or else .htpasswd or users. bcrypt (htpasswd -B) can have a cost of up to 14. SHA-256 and SHA-512 (-2, -5) must have fewer than 1,000,000 rounds.
+                      description: Secret with an htpasswd file under the key htpasswd, or else .htpasswd, users or auth. bcrypt (htpasswd -B) can have a cost of up to 14. SHA-256 and SHA-512 (-2, -5) must have fewer than 1,000,000 rounds.
                       nullable: true
                       properties:
                         name:

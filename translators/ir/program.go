@@ -120,6 +120,9 @@ type Listener struct {
 	// Chains are sorted by name; no two have an equal Match.
 	Chains  []*FilterChain `json:"chains,omitempty"`
 	Origins []Origin       `json:"origins"`
+	// SharingGateways are served on a listener of Ingresses. Translators see them among the origins of the listener and its chains.
+	// Origins lacks them, because a Gateway is not responsible for the certificates and errors of Ingresses.
+	SharingGateways []Origin `json:"-"`
 }
 
 // FilterChain serves a subset of a listener's connections, such as those in clear text or those for one server name.

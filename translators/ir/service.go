@@ -20,13 +20,18 @@ type GatewayService struct {
 	Shared bool
 	// Internal asks for a ClusterIP Service, whatever the type of the main Service.
 	Internal bool `json:",omitempty"`
-	Ports    []PortMapping
+	// IsRetiring is set if the Gateway moves to the main Service once this one is deleted, so it must not be created again.
+	IsRetiring bool `json:",omitempty"`
+	Ports      []PortMapping
 	// Addresses are the IP addresses that the Gateway requests.
 	Addresses           []string
 	Labels, Annotations map[string]string
 	// Ungranted holds the annotations that the Gateway requests and its Tenant does not grant.
 	Ungranted map[string]string `json:",omitempty"`
 }
+
+// AnnotationServiceInUse is "true" on the Service at which a Gateway is served, and "false" on one that it has left.
+const AnnotationServiceInUse = "chancery.dev/in-use"
 
 // PortMapping maps a public port to the port that Envoy binds.
 type PortMapping struct {

@@ -126,11 +126,15 @@ func locate(o *snapshot.Object, d *snapshot.Diagnostic) {
 // FrontEnd returns the front end for Emissary's kinds that the settings describe.
 func (c Config) FrontEnd() *emissary.FrontEnd {
 	s := c.Settings
+	template := ""
+	if s.ProvisionsServices() {
+		template = s.GatewayServiceTemplate
+	}
 	return emissary.New(emissary.Options{
 		AmbassadorID: s.AmbassadorID, Namespace: s.Namespace, PlatformNamespaces: s.PlatformNamespaces(), ClusterDomain: s.ClusterDomain,
 		SingleNamespace: s.SingleNamespace, CertsSingleNamespace: s.CertsSingleNamespace, TenantVariables: s.TenantVariables(), Environment: c.Environment,
 		BindAddress: s.BindAddress, ReadyPort: uint32(s.ReadyPort), DiagService: s.DiagnosticsAddress(), LooseLabelSelectors: s.LooseLabelSelectors,
-		EmissaryIngress: s.EmissaryIngress, DefaultListeners: s.DefaultListeners, ReserveBindPorts: s.ProvisionsServices(),
+		EmissaryIngress: s.EmissaryIngress, DefaultListeners: s.DefaultListeners, GatewayServiceTemplate: template,
 		AdoptIngressClasses: strings.Fields(strings.ReplaceAll(s.AdoptIngressClasses, ",", " ")),
 		AdoptGatewayClasses: strings.Fields(strings.ReplaceAll(s.AdoptGatewayClasses, ",", " ")),
 		ControlPorts:        s.ControlPorts(), HideDiagnostics: !s.PublishDiagnostics, Attribution: s.TrafficAttribution,

@@ -174,6 +174,7 @@ func decodeNode(i abi.Item, original node, origins []ir.Origin, kept bool) (node
 		chains := map[string]*ir.FilterChain{}
 		if original.listener != nil {
 			origins = original.listener.Origins
+			l.SharingGateways = original.listener.SharingGateways
 			for _, c := range original.listener.Chains {
 				chains[c.Name] = c
 			}

@@ -41,9 +41,29 @@ func (n node) text() []byte {
 	case n.host != nil:
 		return encode(n.host)
 	case n.listener != nil:
-		return encode(n.listener)
+		return encode(withSharingGateways(n.listener))
 	}
 	return encode(n.cluster)
+}
+
+// withSharingGateways returns the listener as a Wasm module sees it, with those Gateways after the object that opens the port.
+func withSharingGateways(l *ir.Listener) *ir.Listener {
+	if len(l.SharingGateways) == 0 {
+		return l
+	}
+	extended := func(origins []ir.Origin) []ir.Origin {
+		missing := slices.DeleteFunc(slices.Clone(l.SharingGateways), func(gateway ir.Origin) bool { return slices.Contains(origins, gateway) })
+		return slices.Insert(slices.Clone(origins), min(len(l.Origins), len(origins)), missing...)
+	}
+	seen := *l
+	seen.Origins = extended(l.Origins)
+	seen.Chains = nil
+	for _, c := range l.Chains {
+		chain := *c
+		chain.Origins = extended(c.Origins)
+		seen.Chains = append(seen.Chains, &chain)
+	}
+	return &seen
 }
 
 // origins are the source objects that the node and everything in it came from.
@@ -66,6 +86,7 @@ func (n node) origins() []snapshot.Ref {
 		}
 	case n.listener != nil:
 		add(n.listener.Origins)
+		add(n.listener.SharingGateways)
 	default:
 		add(n.cluster.Origins)
 	}

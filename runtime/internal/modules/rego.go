@@ -71,6 +71,7 @@ func originsOf(p *ir.Program, r *ir.Resource, listener *ir.Listener) []snapshot.
 			addService(c.Namespace, c.Service)
 		}
 	case listener != nil:
+		refs = append(refs, listener.SharingGateways...)
 		for _, chain := range listener.Chains {
 			refs = append(refs, chain.Origins...)
 		}

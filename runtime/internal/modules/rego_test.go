@@ -15,6 +15,9 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/envoy"
+	"github.com/chancery-gateway/chancery/translators/frontend/emissary"
+	"github.com/chancery-gateway/chancery/translators/frontend/gatewayapi"
+	"github.com/chancery-gateway/chancery/translators/frontend/ingress"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/wasm"
 	"github.com/chancery-gateway/chancery/wasm/abi"
@@ -237,6 +240,19 @@ func TestRegoRunsAgainWhenOnlyOriginsChange(t *testing.T) {
 			t.Errorf("with %q, the cluster is changed: %t, and the listener: %t", c.more, cluster, listener)
 		}
 	}
+}
+
+func TestRegoFindsAGatewayOnTheListenersOfIngresses(t *testing.T) {
+	t.Parallel()
+	rules := `mutate contains {"op": "set", "path": "/perConnectionBufferLimitBytes", "value": 1001} if input.origins[_].name == "sharing"`
+	gateway := strings.Replace(regoGateway("sharing", "b.test"), "namespace: gw", `namespace: default, annotations: {chancery.dev/serves-ingresses: "true"}`, 1)
+	p := startRego(t, t.TempDir(), nil)
+	f := emissary.New(emissary.Options{DefaultListeners: true})
+	p.compiler = translators.New(translators.Options{FrontEnds: []translators.FrontEnd{f, ingress.New(f), gatewayapi.New(f, gatewayapi.Options{})}, Extender: p.Modules})
+	translator := regoTranslator("t", "", fmt.Sprintf("writes: [{kind: %s}]", regoListener), rules)
+	p.settled(translator)
+	r := p.compiler.Compile(snapshotOf(t, strings.Replace(regoSite, "8080", "8081", 1)+translator+gateway))
+	contains(t, "the listener for HTTP", resourceText(t, r, ir.TypeListener, "default:http"), ":1001")
 }
 
 func TestRegoCreatesParentsOutsideItsGrant(t *testing.T) {

@@ -52,8 +52,9 @@ type Options struct {
 	// ControlPorts are the local ports of Envoy's admin interface and of Chancery. If any are set, only platform namespaces may
 	// route to them or override the probes.
 	ControlPorts []uint32
-	// ReserveBindPorts rejects Listeners and TCPMappings on the ports that the Services of Gateways route to.
-	ReserveBindPorts bool
+	// GatewayServiceTemplate names the main Service, if Gateways get their own Services. Listeners and TCPMappings are then rejected
+	// on the ports that those route to.
+	GatewayServiceTemplate string
 	// DefaultListeners serves Ingresses on 8080 and 8443 if no Listener has either port.
 	DefaultListeners bool
 	// HideDiagnostics keeps the diagnostics page from other machines, unless the Module resource publishes it.

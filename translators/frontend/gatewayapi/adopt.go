@@ -85,8 +85,8 @@ func (t *translation) isAdopted(gateway *snapshot.Object) bool {
 // could take over that load balancer's address or DNS record.
 func (f *FrontEnd) adoptedPlan(o *snapshot.Object, spec gw.GatewaySpec, v *snapshot.View) *gatewayPlan {
 	spec.Addresses, spec.Infrastructure = nil, nil
-	g := &gatewayPlan{object: o, spec: &spec, adopted: true, listeners: listenerPlans(o, spec.Listeners), services: f.adoptedServices}
-	g.client = translatedClientSettings(o, v, isEnvoyGatewayClass(spec.GatewayClassName, v))
+	g := &gatewayPlan{object: o, spec: &spec, adopted: true, listeners: listenerPlans(o, spec.Listeners, portNumbering{}), services: f.adoptedServices}
+	g.client = translatedClientSettings(o, v, portNumbering{}, isEnvoyGatewayClass(spec.GatewayClassName, v))
 	if g.services != nil {
 		g.service = g.services.ownName(o)
 	}

@@ -62,18 +62,11 @@ func sharedListenerNames(route *snapshot.Object, options emissary.Options, v *sn
 	for _, written := range ParentRefs(route.Spec) {
 		ref := Parent(route, &written)
 		owner := get(ref.Ref())
-		parent := owner
-		if parent != nil && parent.GroupKind() == api.KindListenerSet {
-			gateway, _ := api.GatewayOf(parent)
-			parent = get(gateway)
-		}
-		if parent == nil || !ServesIngresses(parent, options, v) {
+		if owner == nil || !isOnSharedAddress(owner, options, v) {
 			continue
 		}
 		for _, l := range api.Listeners(owner) {
-			hasName := ref.SectionName == "" || ref.SectionName == string(l.Name)
-			hasPort := ref.Port == 0 || ref.Port == l.Port
-			if hasName && hasPort {
+			if selectsListener(&ref, &l, portNumbering{isShared: true}) {
 				names = append(names, hostnameOf(&l))
 			}
 		}

@@ -67,6 +67,8 @@ type clientSettings struct {
 	portFields, listenerFields settingValues
 	byPort                     map[gw.PortNumber]*clientSettings
 	byListener                 map[gw.SectionName]*clientSettings
+	// numbering applies to byPort and tlsTerminatedPorts.
+	numbering portNumbering
 	// written has the names of the settings that are present. A port inherits those of its Gateway, and a listener none.
 	written []string
 	// writtenAt also has the inherited settings, which come first.
@@ -103,10 +105,11 @@ func isConfigMap(ref *gw.LocalParametersReference) bool {
 }
 
 // readClientSettings returns the settings in a Gateway's parameters. A Gateway without parameters has the generated ones, if any.
-func readClientSettings(gateway *snapshot.Object, v *snapshot.View) (c clientSettings) {
+func readClientSettings(gateway *snapshot.Object, v *snapshot.View, numbering portNumbering) (c clientSettings) {
+	c.numbering = numbering
 	switch ref, source := parametersOf(gateway, v); {
 	case ref == nil:
-		return translatedClientSettings(gateway, v, false)
+		return translatedClientSettings(gateway, v, numbering, false)
 	case !isConfigMap(ref):
 		c.err = errParametersKind
 	case source == nil:
@@ -172,19 +175,21 @@ func (t *translation) closeWithoutValidation(g *gatewayPlan, s *section, f *ir.S
 
 // isTLSTerminated reports whether a load balancer has ended the TLS of the listener's requests.
 func (c *clientSettings) isTLSTerminated(l *gw.Listener) bool {
-	return l.Protocol == gw.HTTPProtocolType && slices.Contains(c.tlsTerminatedPorts, uint16(l.Port))
+	isOwnPort := func(port uint16) bool { return c.numbering.same(gw.PortNumber(port), l.Port) }
+	return l.Protocol == gw.HTTPProtocolType && slices.ContainsFunc(c.tlsTerminatedPorts, isOwnPort)
 }
 
 // reportUnusedPorts finds mistakes such as a Service's port or target port in place of the listener's.
 func (t *translation) reportUnusedPorts(g *gatewayPlan) {
 	listeners := g.allListeners()
 	for _, port := range slices.Sorted(maps.Keys(g.client.byPort)) {
-		if !slices.ContainsFunc(listeners, func(l *listenerPlan) bool { return l.spec.Port == port }) {
+		if !slices.ContainsFunc(listeners, func(l *listenerPlan) bool { return l.bound == g.numbering().bound(port) }) {
 			t.ignored("spec.infrastructure.parametersRef", fmt.Sprintf("ports.%d of the client settings has no listener", port), "write the port of a listener")
 		}
 	}
 	for _, port := range g.client.tlsTerminatedPorts {
-		usesPort := func(l *listenerPlan) bool { return uint16(l.spec.Port) == port && g.client.isTLSTerminated(l.spec) }
+		bound := g.numbering().bound(gw.PortNumber(port))
+		usesPort := func(l *listenerPlan) bool { return l.bound == bound && g.client.isTLSTerminated(l.spec) }
 		if !slices.ContainsFunc(listeners, usesPort) {
 			why := fmt.Sprintf("port %d in tlsTerminatedPorts has no listener with the protocol HTTP", port)
 			t.ignored("spec.infrastructure.parametersRef", why, "list the port of the HTTP listener to which the load balancer forwards")
@@ -210,11 +215,16 @@ func (g *gatewayPlan) usesSharedService() bool { return g.services != nil && g.s
 var defaultPublicPorts = map[uint32]uint32{8080: 80, 8443: 443}
 
 // publicPort returns the port on which clients reach a listener. Only the shared Service publishes it under another number.
-func (t *translation) publicPort(g *gatewayPlan, port uint32) uint32 {
+func (t *translation) publicPort(g *gatewayPlan, written gw.PortNumber) uint32 {
 	if !g.usesSharedService() {
-		return port
+		return uint32(max(written, 0))
 	}
-	if o := t.view.Service(t.frontEnd.options.Namespace, g.services.Template); o != nil {
+	return t.portOfMainService(uint32(max(g.numbering().bound(written), 0)))
+}
+
+// portOfMainService returns the port that the main Service forwards to a port of Envoy.
+func (t *translation) portOfMainService(port uint32) uint32 {
+	if o := t.view.Service(t.frontEnd.options.Namespace, t.frontEnd.services.Template); o != nil {
 		for _, p := range o.Spec.(*snapshot.Service).Ports {
 			if cmp.Or(p.TargetPort, fmt.Sprint(p.Port)) == fmt.Sprint(port) {
 				return uint32(p.Port)
@@ -243,7 +253,7 @@ func (t *translation) httpsPort(g *gatewayPlan) uint32 {
 	for _, l := range g.spec.Listeners {
 		servesHTTPS := l.Protocol == gw.HTTPSProtocolType || g.client.isTLSTerminated(&l)
 		if servesHTTPS && isValidPort(l.Port) { // Port 0 would turn the redirect off.
-			return t.publicPort(g, uint32(l.Port))
+			return t.publicPort(g, l.Port)
 		}
 	}
 	return schemePorts["https"]
@@ -271,7 +281,7 @@ func (t *translation) applyClientSettings(g *gatewayPlan, p *listenerPlan, f *ir
 	if c.httpsRedirect && listener.Protocol == gw.HTTPProtocolType && !f.Settings.TLSTerminated {
 		f.RedirectPort = t.httpsPort(g)
 	}
-	f.PublicPort = t.publicPort(g, f.Port)
+	f.PublicPort = t.publicPort(g, listener.Port)
 	if c.forwardedHeaders {
 		f.Settings.ForwardedPort = f.PublicPort
 	}

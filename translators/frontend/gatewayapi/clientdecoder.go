@@ -293,7 +293,7 @@ func (d *clientDecoder) decodeListeners(c *clientSettings, entries, previous set
 		default:
 			continue
 		}
-		if ofPort, path := portValidation(gateway, l.Port); ofPort != nil && own.validation != nil {
+		if ofPort, path := portValidation(gateway, l.Port, c.numbering); ofPort != nil && own.validation != nil {
 			own.validation = nil
 			if c.translated == nil { // The Gateway's field is the usual replacement for a ClientTrafficPolicy's.
 				mismatch(name, fmt.Sprintf("clientValidation cannot be used, because %s of %s covers port %d", path, d.gateway.Ref, l.Port))

@@ -170,6 +170,6 @@ func TestDraftWithoutItsFileHasPreviousSettings(t *testing.T) {
 	for key, want := range map[string]uint32{"client.yml": 1, "client.yaml": 2} {
 		draft := configMap("clients", key, "trustedHops: 2")
 		draft.Spec.(*snapshot.ConfigMap).Previous = clientFile("trustedHops: 1")
-		testenv.Equal(t, "hops with the key "+key, readClientSettings(gatewayWithClients(t), viewOf(t, draft)).TrustedHops, want)
+		testenv.Equal(t, "hops with the key "+key, readClientSettings(gatewayWithClients(t), viewOf(t, draft), portNumbering{}).TrustedHops, want)
 	}
 }

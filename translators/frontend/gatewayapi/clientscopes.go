@@ -2,7 +2,6 @@ package gatewayapi
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -48,8 +47,6 @@ func (s settingScope) String() string {
 func (s settingScope) settings() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(declaredFields)), func(name string) bool { return declaredFields[name].scopes&s == 0 })
 }
-
-func (c *clientSettings) ofPort(port gw.PortNumber) *clientSettings { return cmp.Or(c.byPort[port], c) }
 
 func (g *gatewayPlan) settingsOf(l *listenerPlan) *clientSettings {
 	if own := g.client.byListener[l.spec.Name]; own != nil && l.owner.Ref == g.object.Ref { // a ListenerSet can repeat the name
@@ -165,11 +162,11 @@ func VisitListenerCAs(gateway *snapshot.Object, s *snapshot.Snapshot, visit func
 		return
 	}
 	v := snapshot.NewView(s)
-	c := readClientSettings(gateway, v)
+	c := readClientSettings(gateway, v, portNumbering{})
 	if c.err == errParametersKind { // such as the EnvoyProxy of an adopted Gateway
-		c = translatedClientSettings(gateway, v, false)
+		c = translatedClientSettings(gateway, v, portNumbering{}, false)
 	}
-	for _, l := range listenerPlans(gateway, spec.Listeners) {
+	for _, l := range listenerPlans(gateway, spec.Listeners, portNumbering{}) {
 		if own := c.byListener[l.spec.Name]; own != nil && own.validation != nil {
 			for _, ref := range own.validation.CACertificateRefs {
 				visit(l.settingsPath(), caRef(gateway, ref))

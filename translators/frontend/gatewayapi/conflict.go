@@ -179,7 +179,7 @@ func (l *listenerPlan) checkOverlappingAddresses(others []*listenerPlan) {
 }
 
 func (l *listenerPlan) socket(address string) socket {
-	return socket{address, l.spec.Port, l.spec.Protocol == gw.UDPProtocolType}
+	return socket{address, l.bound, l.spec.Protocol == gw.UDPProtocolType}
 }
 
 // serverName selects one listener of a socket.
@@ -211,12 +211,12 @@ func (l *listenerPlan) conflictWith(other *listenerPlan) (reason, why string) {
 	// Both have the same transport protocol, so either both or neither use UDP.
 	if !hasHostnames(l.spec) || other.spec.Protocol == gw.TCPProtocolType {
 		why = fmt.Sprintf("%s has protocol %s on port %d, which cannot be distinguished from %s",
-			other.describe(), other.spec.Protocol, l.spec.Port, l.spec.Protocol)
+			other.describe(), other.spec.Protocol, other.spec.Port, l.spec.Protocol)
 		return string(gw.ListenerReasonProtocolConflict), why
 	}
 	sameEncryption := (l.spec.Protocol == gw.HTTPProtocolType) == (other.spec.Protocol == gw.HTTPProtocolType)
 	if sameEncryption && l.hostname == other.hostname {
-		why = fmt.Sprintf("%s has hostname %q on port %d", other.describe(), l.hostname, l.spec.Port)
+		why = fmt.Sprintf("%s has hostname %q on port %d", other.describe(), l.hostname, other.spec.Port)
 		return string(gw.ListenerReasonHostnameConflict), why
 	}
 	return "", ""

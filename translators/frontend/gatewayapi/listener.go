@@ -148,7 +148,7 @@ func (t *translation) sectionFragment(g *gatewayPlan, p *listenerPlan) *ir.Secti
 		Addresses: g.addresses,
 		Apart:     t.frontEnd.addresses.IsValid() && !g.servesIngresses,
 		Service:   g.service,
-		Port:      uint32(max(spec.Port, 0)),
+		Port:      uint32(max(p.bound, 0)),
 		BindPort:  t.mapping(g, spec).BindPort,
 		UDP:       spec.Protocol == gw.UDPProtocolType,
 		Hostname:  p.hostname,

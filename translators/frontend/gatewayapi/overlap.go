@@ -19,7 +19,7 @@ func (f *FrontEnd) findOverlaps(g *gatewayPlan, v *snapshot.View) {
 	byPort := map[int32][]*listenerPlan{}
 	for _, p := range g.allListeners() {
 		if usesTLS(p.spec) && p.conflict.ok() {
-			byPort[p.spec.Port] = append(byPort[p.spec.Port], p)
+			byPort[p.bound] = append(byPort[p.bound], p)
 		}
 	}
 	const condition = gw.ListenerConditionOverlappingTLSConfig

@@ -181,10 +181,14 @@ func (t *translation) selectListeners(owner, gateway *snapshot.Object, all []gw.
 	var attachments []*attachment
 	var anySelected, anyAllowsKind bool
 	var available, allowedHosts []string
+	var numbering portNumbering
+	if ref.Port != 0 { // Other routes need not depend on what decides about sharing.
+		numbering.isShared = ServesIngresses(gateway, t.frontEnd.options, t.view)
+	}
 	for i := range all {
 		s := &all[i]
 		available = append(available, fmt.Sprintf("%s (port %d)", s.Name, s.Port))
-		if !selectsListener(ref, s) {
+		if !selectsListener(ref, s, numbering) {
 			continue
 		}
 		anySelected = true
@@ -227,9 +231,9 @@ func (t *translation) selectListeners(owner, gateway *snapshot.Object, all []gw.
 }
 
 // selectsListener reports whether a parentRef's sectionName and port, where they are set, are those of the listener.
-func selectsListener(ref *ir.ParentRef, s *gw.Listener) bool {
+func selectsListener(ref *ir.ParentRef, s *gw.Listener, numbering portNumbering) bool {
 	nameMatches := ref.SectionName == "" || ref.SectionName == string(s.Name)
-	portMatches := ref.Port == 0 || ref.Port == s.Port
+	portMatches := ref.Port == 0 || numbering.same(ref.Port, s.Port)
 	return nameMatches && portMatches
 }
 

@@ -49,9 +49,13 @@ type gatewayPlan struct {
 	// servesIngresses is set if the Gateway shares the default listeners, whose client settings are then in ingressClient.
 	servesIngresses bool
 	ingressClient   clientSettings
+	// awaitsSharing is set if only its own Service keeps the Gateway from sharing them.
+	awaitsSharing bool
 	// sharingError is the reason why the Gateway must not share them, although it asks to.
 	sharingError string
 }
+
+func (g *gatewayPlan) numbering() portNumbering { return portNumbering{g.servesIngresses} }
 
 // setPlan is one ListenerSet whose parent is a served Gateway. It is attached unless accepted has failed.
 type setPlan struct {
@@ -67,6 +71,8 @@ type listenerPlan struct {
 	owner *snapshot.Object
 	spec  *gw.Listener
 	path  string
+	// bound is the port on which Envoy serves the listener, unless the Gateway has its own Service.
+	bound gw.PortNumber
 	// hostname is "*" for all names.
 	hostname string
 	conflict conditionState
@@ -91,13 +97,14 @@ func hostnameOf(l *gw.Listener) string {
 	return "*"
 }
 
-func listenerPlans(o *snapshot.Object, listeners []gw.Listener) []*listenerPlan {
+func listenerPlans(o *snapshot.Object, listeners []gw.Listener, numbering portNumbering) []*listenerPlan {
 	out := make([]*listenerPlan, len(listeners))
 	for i := range listeners {
 		spec := &listeners[i]
 		out[i] = &listenerPlan{
 			owner:         o,
 			spec:          spec,
+			bound:         numbering.bound(spec.Port),
 			path:          fmt.Sprintf("spec.listeners[%d]", i),
 			hostname:      hostnameOf(spec),
 			duplicateName: slices.ContainsFunc(listeners[:i], func(earlier gw.Listener) bool { return earlier.Name == spec.Name }),
@@ -131,11 +138,12 @@ func (f *FrontEnd) planListeners(v *snapshot.View) *listenerPlanSet {
 		if f.adopts(spec.GatewayClassName, v) {
 			plans.gateways[o.Ref] = f.adoptedPlan(o, *spec, v)
 		} else if controller, _ := f.controller(spec.GatewayClassName, v); controller != "" {
+			numbering := portNumbering{ServesIngresses(o, f.options, v)}
 			plans.gateways[o.Ref] = &gatewayPlan{
 				object:    o,
 				spec:      spec,
-				client:    readClientSettings(o, v),
-				listeners: listenerPlans(o, spec.Listeners),
+				client:    readClientSettings(o, v, numbering),
+				listeners: listenerPlans(o, spec.Listeners, numbering),
 				services:  f.services,
 				service:   f.services.nameFor(o, spec),
 			}
@@ -170,7 +178,7 @@ func (plans *listenerPlanSet) attach(o *snapshot.Object, v *snapshot.View) {
 	if g == nil {
 		return
 	}
-	s := &setPlan{object: o, gateway: new(*g), listeners: listenerPlans(o, api.Listeners(o))}
+	s := &setPlan{object: o, gateway: new(*g), listeners: listenerPlans(o, api.Listeners(o), g.numbering())}
 	s.gateway.listeners, s.gateway.sets = nil, nil
 	plans.sets[o.Ref] = s
 	if !allowsListenerSet(v, g.spec, g.object, o) {

@@ -80,7 +80,7 @@ func (c *pathChange) fullPathRewrite() *ir.RegexRewrite {
 
 // redirect builds the redirect for requests on the listener. Parts of the URL that the filter omits are kept, except for
 // the port, which defaults to that of the scheme or of the listener (Gateway API: HTTPRequestRedirectFilter.port).
-func redirect(f *gw.HTTPRequestRedirectFilter, l *gw.Listener, match *rankedMatch) (*ir.Redirect, bool) {
+func (t *translation) redirect(f *gw.HTTPRequestRedirectFilter, a *attachment, match *rankedMatch) (*ir.Redirect, bool) {
 	out := &ir.Redirect{
 		Scheme: value(f.Scheme, ""),
 		Host:   string(value(f.Hostname, "")),
@@ -90,7 +90,7 @@ func redirect(f *gw.HTTPRequestRedirectFilter, l *gw.Listener, match *rankedMatc
 	switch {
 	case out.Port != 0:
 	case out.Scheme == "":
-		out.Port = uint32(l.Port)
+		out.Port = t.redirectPort(a)
 	default:
 		out.Port = schemePorts[out.Scheme]
 	}

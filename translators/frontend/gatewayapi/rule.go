@@ -89,7 +89,7 @@ func (t *translation) routes(r *rule, m *rankedMatch, a *attachment, name string
 			route.Direct = invalidRouteResponse()
 			route.Features = nil
 		case e.redirect != nil:
-			route.Redirect, pathValid = redirect(e.redirect, a.spec, m)
+			route.Redirect, pathValid = t.redirect(e.redirect, a, m)
 			route.ResponseHeaders = e.response
 		case len(clusters) == 0:
 			route.Direct = &ir.DirectResponse{Status: withoutClusters, Reason: ir.ReasonNoBackend}

@@ -13,6 +13,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/translators/frontend/emissary"
+	"github.com/chancery-gateway/chancery/translators/internal/serviceport"
+	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // This file decides whether a Gateway shares the default listeners, and so the address, of Ingresses.
@@ -26,8 +28,9 @@ var (
 	codeSharingIgnored = snapshot.Notice.Code("CH-GATEWAY-060", "The annotation serves-ingresses has no effect",
 		"The object is served as without the annotation. Only a Gateway of the platform can share the listeners of Ingresses. "+
 			"A command that reads files takes the platform's namespaces from --namespace and --policy-namespaces. "+
-			"The Gateway needs Chancery's class without a pool, a listener for HTTP on 8080 or for HTTPS on 8443, none on 80 or 443, "+
-			"and no requested address. Ingresses must use the default listeners.",
+			"The Gateway needs Chancery's class without a pool, a listener for HTTP on 80 or for HTTPS on 443, "+
+			"and no requested address. Ingresses must use the default listeners. "+
+			"A Gateway that is served at its own Service keeps that address until you delete the Service.",
 		"Meet the condition that the message names, or remove the annotation.")
 	codeSharingPrivate = snapshot.Closed.Code("CH-GATEWAY-061", "An internal Gateway cannot share the address of Ingresses",
 		"The Gateway has the annotation chancery.dev/serves-ingresses, and asks for an internal load balancer. "+
@@ -39,16 +42,49 @@ var (
 var ingressProtocols = map[gw.PortNumber]gw.ProtocolType{8080: gw.HTTPProtocolType, 8443: gw.HTTPSProtocolType}
 
 func fitsDefaultListener(l gw.Listener) bool {
-	protocol, isDefault := ingressProtocols[l.Port]
+	protocol, isDefault := ingressProtocols[serviceport.Target(l.Port)]
 	return isDefault && protocol == l.Protocol
 }
 
 // ServesIngresses reports whether the object is a Gateway that shares the default listeners.
 func ServesIngresses(o *snapshot.Object, options emissary.Options, v *snapshot.View) bool {
-	return mayShare(o, &options, v) && askedPrivate(o) == ""
+	return mayShare(o, &options, v) && askedPrivate(o) == "" && serviceInUse(o, &options, v) == nil
 }
 
-// mayShare is ServesIngresses for a Gateway that may still ask for an internal load balancer.
+// IsOnSharedAddress reports whether the object is such a Gateway, or one of its ListenerSets.
+func (f *FrontEnd) IsOnSharedAddress(o *snapshot.Object, v *snapshot.View) bool {
+	return isOnSharedAddress(o, f.options, v)
+}
+
+func isOnSharedAddress(o *snapshot.Object, options emissary.Options, v *snapshot.View) bool {
+	if parent, isSet := api.GatewayOf(o); isSet {
+		o = v.Get(parent.GroupKind(), parent.Namespace, parent.Name)
+	}
+	return o != nil && ServesIngresses(o, options, v)
+}
+
+// serviceInUse returns the own Service at which a Gateway is served, or nil. DNS may point there, so sharing waits for its deletion.
+func serviceInUse(gateway *snapshot.Object, options *emissary.Options, v *snapshot.View) *snapshot.Object {
+	if options.GatewayServiceTemplate == "" {
+		return nil
+	}
+	services := Services{Template: options.GatewayServiceTemplate}
+	own := v.Service(options.Namespace, services.ownName(gateway))
+	if own == nil || own.Parent != nil { // a Service in an annotation does not exist in the cluster
+		return nil
+	}
+	isInUse := own.Annotations[ir.AnnotationServiceInUse] == "true"
+	if _, isMarked := own.Annotations[ir.AnnotationServiceInUse]; !isMarked {
+		// 0.16.0 wrote the Service. It let only a Gateway on 80 or 443 keep its address, and left the Services of others unused.
+		isInUse = slices.ContainsFunc(api.Listeners(gateway), func(l gw.Listener) bool { return isStandardPort(l.Port) })
+	}
+	if !isInUse {
+		return nil
+	}
+	return own
+}
+
+// mayShare is ServesIngresses for a Gateway that may still ask for an internal load balancer, or have its own Service.
 func mayShare(o *snapshot.Object, options *emissary.Options, v *snapshot.View) bool {
 	return o.Annotations[AnnotationServesIngresses] == "true" && sharingObstacle(o, options, v) == ""
 }
@@ -71,10 +107,8 @@ func sharingObstacle(o *snapshot.Object, options *emissary.Options, v *snapshot.
 		return "the Gateway's class has a parametersRef, but only the main pool serves Ingresses"
 	case slices.ContainsFunc(spec.Addresses, func(a gw.GatewaySpecAddress) bool { return a.Value != "" }):
 		return "the Gateway requests an address in spec.addresses"
-	case slices.ContainsFunc(spec.Listeners, func(l gw.Listener) bool { return isStandardPort(l.Port) }):
-		return "the Gateway has a listener on port 80 or 443, but " + ingressPorts
 	case !slices.ContainsFunc(spec.Listeners, fitsDefaultListener):
-		return "the Gateway has no listener for HTTP on port 8080 or for HTTPS on port 8443"
+		return "the Gateway has no listener for HTTP on port 80 or for HTTPS on port 443"
 	case !options.DefaultListeners:
 		return "--default-listeners is off"
 	}
@@ -109,6 +143,11 @@ func (f *FrontEnd) planSharing(g *gatewayPlan, v *snapshot.View) {
 		g.sharingError = "the Gateway asks for an internal load balancer with " + key + ", so it cannot share the address of Ingresses"
 		return
 	}
+	if own := serviceInUse(g.object, &f.options, v); own != nil {
+		g.service = own.Name // On 8080, it would otherwise compete with the Ingresses for the main Service.
+		g.awaitsSharing = true
+		return
+	}
 	g.servesIngresses = true
 	g.ingressClient = f.ingressClientSettings(v)
 	if g.services != nil {
@@ -135,6 +174,10 @@ func (t *translation) reportIgnoredSharing() {
 		return
 	}
 	why, help := sharingObstacle(t.object, &t.frontEnd.options, t.view), codeSharingIgnored.Cure
+	if own := t.serviceBeforeSharing(); own != "" {
+		why = "the Gateway is still served at its own Service " + own
+		help = "delete that Service to move the Gateway to the address of Ingresses, and point its DNS names there"
+	}
 	if written != "true" {
 		why = fmt.Sprintf("its value is %q", written)
 		help = `write "true" or "false"`
@@ -142,6 +185,17 @@ func (t *translation) reportIgnoredSharing() {
 	if why != "" {
 		t.warn(codeSharingIgnored, servesIngressesPath, "annotation "+AnnotationServesIngresses+" has no effect: "+why, help)
 	}
+}
+
+// serviceBeforeSharing names the Service that alone keeps the translated object from sharing, or returns "".
+func (t *translation) serviceBeforeSharing() string {
+	ref, namespace := t.object.Ref, t.frontEnd.options.Namespace
+	return planned(t.frontEnd, t.view, func(plans *listenerPlanSet) string {
+		if g := plans.gateways[ref]; g != nil && g.awaitsSharing {
+			return namespace + "/" + g.service
+		}
+		return ""
+	})
 }
 
 // reportMisspelledSharing warns about a key such as chancery.dev/serve-ingress.

@@ -65,7 +65,7 @@ func isStandardPort(port int32) bool { return port == 80 || port == 443 }
 
 // mapping returns the listener's port mapping, as the Gateway's own Service records it.
 func (t *translation) mapping(g *gatewayPlan, listener *gw.Listener) ir.PortMapping {
-	m := ir.PortMapping{Port: uint32(listener.Port), Protocol: serviceport.TCP}
+	m := ir.PortMapping{Port: uint32(g.numbering().bound(listener.Port)), Protocol: serviceport.TCP}
 	if listener.Protocol == gw.UDPProtocolType {
 		m.Protocol = serviceport.UDP
 	}
@@ -91,7 +91,7 @@ func (t *translation) http3Mapping(g *gatewayPlan, listener *gw.Listener) ir.Por
 
 // exposes reports whether a Service routes to the port of a Gateway's listener.
 func (s *Services) exposes(g *gatewayPlan, port int32) bool {
-	return g.service != "" || slices.Contains(s.SharedPorts, port)
+	return g.service != "" || slices.Contains(s.SharedPorts, g.numbering().bound(port))
 }
 
 // service describes the Service for the listeners of a Gateway and of its ListenerSets; nil if Services are not provisioned.
@@ -107,6 +107,7 @@ func (t *translation) service(g *gatewayPlan) *ir.GatewayService {
 		Pool:      g.pool,
 		Addresses: g.requested,
 	}
+	s.IsRetiring = g.awaitsSharing
 	if g.adopted {
 		// The annotations that keep a load balancer private are ignored, so the Gateway must not get one. Without a class, the
 		// Service is deleted as soon as the Gateway is not served.

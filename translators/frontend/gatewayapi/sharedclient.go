@@ -28,7 +28,17 @@ func (f *FrontEnd) ingressClientSettings(v *snapshot.View) clientSettings {
 	if c.source != nil {
 		c.read()
 	}
+	c.settings.useSharedNumbering()
+	for _, ofPort := range c.settings.byPort {
+		ofPort.useSharedNumbering()
+	}
 	return c.settings
+}
+
+// useSharedNumbering lets a listener on 80 find the settings of Ingresses for 8080. Their own entries for 80 and 443 have no effect.
+func (c *clientSettings) useSharedNumbering() {
+	c.numbering.isShared = true
+	c.tlsTerminatedPorts = slices.DeleteFunc(slices.Clone(c.tlsTerminatedPorts), func(port uint16) bool { return isStandardPort(int32(port)) })
 }
 
 // portSettings returns the client settings that apply to a listener's port.

@@ -22,7 +22,8 @@ var codeTranslatedSetting = snapshot.Notice.Code("CH-GATEWAY-041", "A translated
 	"Correct the value in the reported object, or give the Gateway hand-written client settings.")
 
 // translatedClientSettings returns the valid ones among the generated settings of a Gateway.
-func translatedClientSettings(gateway *snapshot.Object, v *snapshot.View, hasEnvoyGatewayDefaults bool) (c clientSettings) {
+func translatedClientSettings(gateway *snapshot.Object, v *snapshot.View, numbering portNumbering, hasEnvoyGatewayDefaults bool) (c clientSettings) {
+	c.numbering = numbering
 	source := v.Get(snapshot.KindConfigMap, gateway.Namespace, generatedSettingsPrefix+gateway.Name)
 	if !isGeneratedLocally(source) {
 		source = nil

@@ -18,21 +18,27 @@ func (g *gatewayPlan) clientValidation(l *listenerPlan) (*gw.FrontendTLSValidati
 	if own := g.settingsOf(l).validation; own != nil {
 		return &own.FrontendTLSValidation, l.settingsPath()
 	}
-	return portValidation(g.spec, l.spec.Port)
+	return portValidation(g.spec, l.spec.Port, g.numbering())
 }
 
 // portValidation returns the Gateway's client certificate validation for a port, or nil, and the path of that field.
-func portValidation(spec *gw.GatewaySpec, port int32) (*gw.FrontendTLSValidation, string) {
+func portValidation(spec *gw.GatewaySpec, port int32, numbering portNumbering) (*gw.FrontendTLSValidation, string) {
 	if spec.TLS == nil || spec.TLS.Frontend == nil {
 		return nil, ""
 	}
 	f := spec.TLS.Frontend
-	for i := range f.PerPort {
-		if f.PerPort[i].Port == port {
-			return f.PerPort[i].TLS.Validation, fmt.Sprintf("spec.tls.frontend.perPort[%d].tls.validation", i)
+	validation, path := f.Default.Validation, "spec.tls.frontend.default.validation"
+	for i, entry := range f.PerPort {
+		if !numbering.same(entry.Port, port) {
+			continue
+		}
+		validation = entry.TLS.Validation
+		path = fmt.Sprintf("spec.tls.frontend.perPort[%d].tls.validation", i)
+		if validation != nil { // An empty entry for 8443 must not lift a demand on 443.
+			break
 		}
 	}
-	return f.Default.Validation, "spec.tls.frontend.default.validation"
+	return validation, path
 }
 
 // applyClientValidation applies client certificate validation to a listener. Without a usable CA certificate, the listener fails closed

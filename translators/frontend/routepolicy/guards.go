@@ -281,13 +281,13 @@ func (t *translation) apiKey(path string, c *v1alpha1.APIKey) *ir.APIKey {
 	}
 }
 
-// htpasswdKey returns the first key that the Secret has: Chancery's, Envoy Gateway's or Traefik's.
+// htpasswdKey returns the first key that the Secret has: Chancery's, Envoy Gateway's, Traefik's or ingress-nginx's.
 func (t *translation) htpasswdKey(from v1alpha1.SecretRef) string {
 	s, err := feature.ReadSecret(ir.SecretRef{Namespace: t.object.Namespace, Name: from.Name}, t.view)
 	if err != nil {
 		return v1alpha1.KeyHtpasswd
 	}
-	for _, key := range []string{v1alpha1.KeyHtpasswd, ".htpasswd", "users"} {
+	for _, key := range []string{v1alpha1.KeyHtpasswd, ".htpasswd", "users", "auth"} {
 		if _, found := s.Data[key]; found {
 			return key
 		}

@@ -101,3 +101,14 @@ func Has(service *snapshot.Object, name string) bool {
 	s, ok := service.Spec.(*snapshot.Service)
 	return ok && slices.ContainsFunc(s.Ports, func(p snapshot.ServicePort) bool { return p.Name == name })
 }
+
+// Target returns the port of Envoy to which the main Service forwards 80 or 443. Any other port is its own target.
+func Target(port int32) int32 {
+	switch port {
+	case 80:
+		return 8080
+	case 443:
+		return 8443
+	}
+	return port
+}

@@ -18,7 +18,7 @@ import (
 // exemptFields lists the fields that do not change a description, by reason.
 var exemptFields = map[string]string{
 	"It names a source, and a new source alone is no change.": "DirectResponse.Protects DirectResponse.Spelled Route.Role Route.RuleMatch Route.Origins Route.Policies Route.Sources Route.Rule Route.Split " +
-		"Mirror.Origins Feature.Origins Feature.At Feature.OptionalFor Feature.AddedBy Feature.KeepsConnections Cluster.Sources FilterChain.Sources CORS.Global DirectResponse.FromPolicy Cluster.Origins Listener.Origins " +
+		"Mirror.Origins Feature.Origins Feature.At Feature.OptionalFor Feature.AddedBy Feature.KeepsConnections Cluster.Sources FilterChain.Sources CORS.Global DirectResponse.FromPolicy Cluster.Origins Listener.Origins Listener.SharingGateways " +
 		"FilterChain.Origins Filter.Origins HTTPSettings.Origins HTTPSettings.Sources AccessLog.Origins Tracing.Origins TCPChain.Listener",
 	"It is a generated name, which follows from other fields.": "Route.Name Cluster.Name Listener.Name FilterChain.Name " +
 		"HTTPChain.RouteConfig TCPChain.StatPrefix",

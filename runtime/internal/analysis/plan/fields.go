@@ -308,7 +308,7 @@ var notWalked = map[string]string{
 	"AuthorizationRule":  "Headers",
 	"OIDCDiscovery":      "URLs",
 	"SessionPersistence": "Group",
-	"Listener":           "Name BindPort TLSInspector Chains Origins",
+	"Listener":           "Name BindPort TLSInspector Chains Origins SharingGateways",
 	"FilterChain":        "Name TCP PublicPort Origins Sources",
 	"HTTPChain":          "RouteConfig Label Filters KeepsClaimedProto",
 	"TCPChain":           "StatPrefix Clusters AccessLogs Features Listener",

@@ -56,6 +56,7 @@ func manifest(template *corev1.Service, gateway types.NamespacedName, want ir.Ga
 	}
 	maps.Copy(annotations, want.Annotations)
 	annotations[gatewayAnnotation], annotations[classAnnotation] = gateway.String(), want.Class
+	annotations[ir.AnnotationServiceInUse] = "true"
 
 	service := newService(want.Name, spec)
 	service.SetLabels(labels)

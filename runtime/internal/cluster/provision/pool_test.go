@@ -51,6 +51,7 @@ func TestPoolInheritsUnlessItOverrides(t *testing.T) {
 			}
 			delete(s.Annotations, gatewayAnnotation)
 			delete(s.Annotations, classAnnotation)
+			delete(s.Annotations, ir.AnnotationServiceInUse)
 			got := fmt.Sprintln(s.Spec.Selector, s.Spec.Type, s.Spec.LoadBalancerSourceRanges, s.Spec.ExternalTrafficPolicy, s.Annotations)
 			if want := "map[pool:p] " + c.want + "\n"; got != want {
 				t.Errorf("got %q, want %q", got, want)

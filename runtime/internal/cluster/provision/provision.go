@@ -65,7 +65,7 @@ func (p *Provisioner) Reconcile(ctx context.Context, wanted map[types.Namespaced
 	var errs []error
 	for i := range list.Items {
 		live[list.Items[i].Name] = &list.Items[i]
-		errs = append(errs, p.prune(ctx, &list.Items[i], wanted))
+		errs = append(errs, p.markUnused(ctx, &list.Items[i], wanted), p.prune(ctx, &list.Items[i], wanted))
 	}
 	maps.DeleteFunc(p.applied, func(name string, _ application) bool { return live[name] == nil })
 	maps.DeleteFunc(p.reserved, func(r reservation, _ uint32) bool { return wanted[r.gateway].Name == "" })
@@ -92,6 +92,8 @@ func (p *Provisioner) ensure(ctx context.Context, live map[string]*corev1.Servic
 		return fmt.Errorf("the Service %q that --gateway-service-template names does not exist", p.template)
 	case want.Shared || len(want.Ports) == 0:
 		return nil
+	case want.IsRetiring && (current == nil || current.DeletionTimestamp != nil):
+		return nil // The next compile moves the Gateway to the main Service.
 	case current != nil && current.DeletionTimestamp != nil:
 		return fmt.Errorf("the previous Service %s is still being deleted", want.Name)
 	}
@@ -158,6 +160,7 @@ func (p *Provisioner) apply(ctx context.Context, live map[string]*corev1.Service
 			return nil
 		}
 		service.SetResourceVersion(current.ResourceVersion)
+		service.SetUID(current.UID) // Without it, the request would restore a Service that was just deleted.
 	}
 	patch, err := json.Marshal(service)
 	if err != nil {
@@ -172,19 +175,45 @@ func (p *Provisioner) apply(ctx context.Context, live map[string]*corev1.Service
 	return nil
 }
 
+// gatewayOf returns the Gateway for which this installation has created a Service, or the zero value.
+func (p *Provisioner) gatewayOf(service *corev1.Service) types.NamespacedName {
+	if service.Labels[templateLabel] != p.template {
+		return types.NamespacedName{}
+	}
+	namespace, name, _ := strings.Cut(service.Annotations[gatewayAnnotation], "/")
+	return types.NamespacedName{Namespace: namespace, Name: name}
+}
+
+// markUnused tells the compiler that a Service must not keep its Gateway from sharing the address of Ingresses. That holds while a
+// finalizer delays its deletion, and if 0.16.0 has left it beside a Gateway that shares already.
+func (p *Provisioner) markUnused(ctx context.Context, service *corev1.Service, wanted map[types.NamespacedName]ir.GatewayService) error {
+	want, mark := wanted[p.gatewayOf(service)], service.Annotations[ir.AnnotationServiceInUse]
+	isLeaving := want.IsRetiring && service.DeletionTimestamp != nil && mark != "false"
+	isLeftOver := want.Shared && mark == ""
+	if !isLeaving && !isLeftOver {
+		return nil
+	}
+	patch := fmt.Sprintf(`{"metadata": {"annotations": {%q: "false"}}}`, ir.AnnotationServiceInUse)
+	_, err := p.services.Patch(ctx, service.Name, types.MergePatchType, []byte(patch), metav1.PatchOptions{FieldManager: fieldManager})
+	if err != nil && !apierrors.IsNotFound(err) {
+		return fmt.Errorf("marking Service %s as unused: %w", service.Name, err)
+	}
+	return nil
+}
+
 // prune deletes a provisioned Service if its Gateway was deleted, or moved to a foreign class or to the main Service. A Gateway
 // that is rejected, or whose class does not exist, keeps its Service, because a released address may never come back.
 func (p *Provisioner) prune(ctx context.Context, service *corev1.Service, wanted map[types.NamespacedName]ir.GatewayService) error {
-	namespace, name, _ := strings.Cut(service.Annotations[gatewayAnnotation], "/")
-	want, served := wanted[types.NamespacedName{Namespace: namespace, Name: name}]
-	if service.Labels[templateLabel] != p.template || name == "" || service.DeletionTimestamp != nil || want.Name == service.Name {
+	gateway := p.gatewayOf(service)
+	want, served := wanted[gateway]
+	if gateway.Name == "" || service.DeletionTimestamp != nil || want.Name == service.Name {
 		return nil
 	}
 	if served && len(want.Ports) == 0 { // The main Service does not serve it either.
 		return nil
 	}
 	if !served {
-		if left, err := p.hasLeft(ctx, namespace, name, service); !left {
+		if left, err := p.hasLeft(ctx, gateway.Namespace, gateway.Name, service); !left {
 			return err
 		}
 	}

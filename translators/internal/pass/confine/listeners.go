@@ -12,7 +12,7 @@ import (
 
 // splitSockets separates such listeners from the object's other claims, which checkSocket accepts or rejects together.
 func (s *Stage) splitSockets(o *snapshot.Object) (others, forbidden []socket) {
-	for _, wanted := range socketsOf(o) {
+	for _, wanted := range s.boundSockets(o) {
 		if isGatewayAPI(o) && wanted.host != "*" && !s.grants.MayClaim(s.grants.Owner(o.Namespace), wanted.host) {
 			forbidden = append(forbidden, wanted)
 		} else {

@@ -104,7 +104,7 @@ func (s *Stage) staleKinds(changes []snapshot.Change) map[snapshot.GroupKind]boo
 		if rejected || affectsLimit || tenancy.GatewayWide(k) || embedded {
 			stale[k] = true
 		}
-		listeners = listeners || definesListeners(k) || k == v3alpha1.KindTCPMapping
+		listeners = listeners || definesListeners(k) || k == v3alpha1.KindTCPMapping || isGatewayService(c.Old) || isGatewayService(c.New)
 		parents = parents || k.Kind == "GatewayClass"
 		if !parents && reorders {
 			parents = embeds(c.Old) || embeds(c.New)
@@ -121,6 +121,11 @@ func (s *Stage) staleKinds(changes []snapshot.Change) map[snapshot.GroupKind]boo
 		}
 	}
 	return stale
+}
+
+// isGatewayService reports whether o, which may be nil, can decide about the address of a Gateway, and so about its ports.
+func isGatewayService(o *snapshot.Object) bool {
+	return o != nil && o.Annotations[ir.AnnotationServiceInUse] != ""
 }
 
 func embeds(o *snapshot.Object) bool {

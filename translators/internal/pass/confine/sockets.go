@@ -13,6 +13,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/internal/irname"
+	"github.com/chancery-gateway/chancery/translators/internal/serviceport"
 )
 
 // socketKinds are the kinds that open ports. They are checked as objects, because front ends settle their conflicts by age.
@@ -28,7 +29,8 @@ type socket struct {
 	// name is that of a Gateway API listener.
 	name               string
 	portPath, hostPath string
-	port               int
+	// port is the written number, and bound the one that competes with other claims.
+	port, bound int
 	// host is the only host that the claim serves, or "*".
 	host string
 	// exclusive is set if the claim takes connections without looking at their host.
@@ -63,6 +65,19 @@ func socketsOf(o *snapshot.Object) (out []socket) {
 	return out
 }
 
+// boundSockets returns the claims of an object with the ports on which Envoy would serve them.
+func (s *Stage) boundSockets(o *snapshot.Object) []socket {
+	sockets := socketsOf(o)
+	isShared := s.IsOnSharedAddress != nil && s.IsOnSharedAddress(s.in, o)
+	for i, c := range sockets {
+		sockets[i].bound = c.port
+		if isShared {
+			sockets[i].bound = int(serviceport.Target(int32(c.port)))
+		}
+	}
+	return sockets
+}
+
 // sharedSockets indexes the valid claims of the namespaces without a Tenant. The zero value has none.
 type sharedSockets struct {
 	all []socket
@@ -83,8 +98,8 @@ func (s *Stage) sharedSockets() sharedSockets {
 		}
 	}
 	for i, c := range out.all {
-		if !slices.ContainsFunc(out.samples[c.port], func(j int) bool { return c.sameClass(out.all[j]) }) {
-			out.samples[c.port] = append(out.samples[c.port], i)
+		if !slices.ContainsFunc(out.samples[c.bound], func(j int) bool { return c.sameClass(out.all[j]) }) {
+			out.samples[c.bound] = append(out.samples[c.bound], i)
 		}
 		if c.host != "*" {
 			out.named[c.host] = append(out.named[c.host], i)
@@ -114,10 +129,12 @@ func (s *Stage) checkSocket(owner tenancy.Owner, wanted socket, shared sharedSoc
 	if owner.Tenant != nil && wanted.addressed && isGatewayAPI(wanted.object) {
 		return &violation{codePort, "spec.addresses", fmt.Sprintf("%s cannot choose the addresses of a Gateway", owner.Tenant), "remove spec.addresses"}
 	}
-	granted, joined := s.grants.Port(wanted.port) == owner.Tenant, false
-	for _, i := range slices.Sorted(slices.Values(slices.Concat(shared.samples[wanted.port], shared.named[wanted.host]))) {
+	// A grant of 443 is enough for the tenant's own hosts on 8443, but not for all connections of that port.
+	hasWrittenPort := !wanted.exclusive && owner.Tenant != nil && s.grants.Port(wanted.port) == owner.Tenant
+	granted, joined := hasWrittenPort || s.grants.Port(wanted.bound) == owner.Tenant, false
+	for _, i := range slices.Sorted(slices.Values(slices.Concat(shared.samples[wanted.bound], shared.named[wanted.host]))) {
 		other := shared.all[i]
-		if other.port != wanted.port {
+		if other.bound != wanted.bound {
 			continue
 		}
 		// A TCPMapping without a host replaces the clear-text hosts of a Listener, including those of tenants.
@@ -135,7 +152,7 @@ func (s *Stage) checkSocket(owner tenancy.Owner, wanted socket, shared sharedSoc
 	if granted {
 		return nil
 	}
-	if joined && s.grants.Port(wanted.port) == nil {
+	if joined && s.grants.Port(wanted.bound) == nil {
 		return nil
 	}
 	return portViolation(owner, wanted.portPath, wanted.port)

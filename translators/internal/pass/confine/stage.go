@@ -22,6 +22,8 @@ import (
 type Stage struct {
 	// OwnsService reports whether a Gateway gets its own Service. Set it for the strict mode.
 	OwnsService func(*snapshot.Snapshot, *snapshot.Object) bool
+	// IsOnSharedAddress, which may be nil, reports whether 80 and 443 stand for 8080 and 8443 in a Gateway or ListenerSet.
+	IsOnSharedAddress func(*snapshot.Snapshot, *snapshot.Object) bool
 	// WasServed reports whether the served configuration has an object. It may be nil.
 	WasServed func(snapshot.Ref) bool
 	// KeepExcess makes Objects keep the objects over a limit, for a program that is only compared.

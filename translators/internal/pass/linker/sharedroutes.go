@@ -159,7 +159,7 @@ func (m *mergedRoutes) closeUnguarded(g *group, s *ir.SectionFragment, guard *ir
 	f := g.fragments[0]
 	if guard != nil && !isChallenge(f) {
 		message := fmt.Sprintf("an annotation of %s guards the whole host %q, so the route responds with 503 there", guard.Origin.Ref, guard.Hosts.Value)
-		m.diagnostics = appendDiagnostic(m.diagnostics, f, snapshot.Error, codeGuardedHost, "spec.hostnames", message, codeGuardedHost.Cure)
+		m.diagnostics = appendDiagnostic(m.diagnostics, f, snapshot.Error, codeGuardedHost, "spec.hostnames", message, guardedHostHelp(guard.Origin))
 		m.refused = append(m.refused, RouteRefusal{Section: s, Object: f.Origin, Why: message, Closed: true})
 		return v.withhold(g, unavailable)
 	}
@@ -167,6 +167,15 @@ func (m *mergedRoutes) closeUnguarded(g *group, s *ir.SectionFragment, guard *ir
 		return v.withhold(g, unavailable)
 	}
 	return g
+}
+
+func guardedHostHelp(ingress *snapshot.Object) string {
+	for key := range ingress.Annotations {
+		if strings.HasSuffix(key, "/auth-tls-secret") {
+			return codeGuardedHost.Cure
+		}
+	}
+	return "replace the annotation with a RoutePolicy on the Ingress and the route, or keep the path in an Ingress"
 }
 
 // merge puts each rule after the last group of the Ingresses that has at least its rank.

@@ -20,7 +20,7 @@ var (
 	codeGuardedHost = snapshot.Closed.Code("CH-LINK-050", "An Ingress guards the whole host of a route",
 		"An annotation such as server-snippet or auth-tls-secret guards every path of a host, but cannot be applied to an HTTPRoute or "+
 			"GRPCRoute. On that host, such routes of the Ingress's namespace respond with 503.",
-		"Replace the annotation with a RoutePolicy on the Ingress and the route, or keep the path in an Ingress.")
+		"Keep the path in an Ingress. On this address, only an Ingress can ask for client certificates.")
 	codeHiddenName = snapshot.Conflict.Code("CH-LINK-051", "Another object takes the host of a route",
 		"On the listeners of Ingresses, TLS passthrough and TCPMappings take the connections for their host. A Host that is closed, "+
 			"or that has guards but no certificate, also keeps its name. An HTTPRoute or GRPCRoute gets no requests there.",

@@ -336,6 +336,9 @@ func (l *Linker) attachListener(t *topology, lf *ir.ListenerFragment, attached, 
 	if lf.Origin != nil {
 		out.Origins = []ir.Origin{lf.Origin.Ref}
 	}
+	if t.shares(lf) {
+		out.SharingGateways = t.sharing.gateways
+	}
 	// Over HTTP/3, a wildcard must not serve a guarded host that only the TCP listener selects.
 	index := indexHosts(slices.Concat(attached, t.guardedOverTCP[lf]))
 	var catchAll bool
