@@ -47,7 +47,8 @@ func TestReviewRejectsTheEndOfASharedAddress(t *testing.T) {
 	runReviews(t, sharedShop, []reviewCase{
 		{name: "removed annotation", script: remove, exit: exitErrors, want: ended},
 		{name: "mistyped value", script: "sed -i s/true/ture/ base/gateway.yaml", exit: exitErrors, want: ended},
-		{name: "port 80", script: "sed -i s/8080/80/ base/gateway.yaml", exit: exitErrors, want: ended},
+		{name: "port 80", script: "sed -i s/8080/80/ base/gateway.yaml", unwanted: none},
+		{name: "port 81", script: "sed -i s/8080/81/ base/gateway.yaml", exit: exitErrors, want: ended},
 		{name: "with the last Ingress", script: remove + "; rm base/ingress.yaml", unwanted: none},
 		{name: "deleted Ingress", script: "rm base/ingress.yaml", unwanted: none},
 		{name: "deleted Gateway", script: "rm base/gateway.yaml base/route.yaml", args: "--fail-on errors base", unwanted: none},
@@ -82,4 +83,68 @@ func TestCommandsShowBothKindsOnOneHost(t *testing.T) {
 	expectCommand(t, "", "routes"+flags, 0, "Ingress/shop/web", "ipAllow  HTTPRoute/shop/admin")
 	expectCommand(t, "", "test --tests tests.yaml"+flags, 0, "3 of 3 tests passed")
 	expectCommand(t, "", "explain --gateway default/main"+flags+" -- http://shop.test/", 0, "port 8080", "verdict: reaches web.shop:80 (Ingress/shop/web")
+}
+
+func TestReviewFollowsAHostToTheEndOfItsMove(t *testing.T) {
+	const issuer = "cert-manager.io/cluster-issuer: acme"
+	gateway := func(hostname, spec string) string {
+		return strings.Replace(sharedShop["base/gateway.yaml"], "listeners: [", spec+"allowedListeners: {namespaces: {from: All}}, listeners: [{name: https, port: 443, "+
+			"protocol: HTTPS, "+hostname+" tls: {certificateRefs: [{name: wide}]}, allowedRoutes: {namespaces: {from: All}}}, ", 1)
+	}
+	ingress := func(annotations string) string {
+		text := strings.Replace(sharedIngress("shop", "shop.test", "/"), "spec: {", "spec: {tls: [{hosts: [shop.test], secretName: own}], ", 1)
+		return strings.Replace(text, "namespace: shop", "namespace: shop, annotations: {"+annotations+"}", 1)
+	}
+	route := func(parents string) string {
+		return yamlObject("gateway.networking.k8s.io/v1", "HTTPRoute", "name: web, namespace: shop",
+			"spec: {parentRefs: ["+parents+"], hostnames: [shop.test], rules: [{backendRefs: [{name: web, port: 80}]}]}")
+	}
+	const onGateway, onSet = "{name: main, namespace: default}", "{name: main, namespace: default, port: 80}, {kind: ListenerSet, name: own}"
+	set := func(annotations string) string {
+		return route(onSet) + yamlObject("gateway.networking.k8s.io/v1", "ListenerSet", "name: own, namespace: shop, annotations: {"+annotations+"}",
+			"spec: {parentRef: {name: main, namespace: default}, listeners: [{name: https, port: 443, protocol: HTTPS, hostname: shop.test, tls: {certificateRefs: [{name: own}]}}]}")
+	}
+	policy := func(spec string) string {
+		return yamlObject("chancery.dev/v1alpha1", "RoutePolicy", "name: p, namespace: shop", "spec: {"+spec+"}")
+	}
+	site := maps.Clone(sharedShop)
+	maps.Copy(site, fileTexts{"base/gateway.yaml": gateway("", ""), "base/ingress.yaml": ingress(issuer), "base/route.yaml": set(issuer)})
+	const finish, lost, unrenewed = "rm base/ingress.yaml", "CH-RUN-023", "CH-RUN-024"
+	certificate := yamlObject("cert-manager.io/v1", "Certificate", "name: c, namespace: shop", "spec: {secretName: own}")
+	redirecting := ingress(issuer + ", ingress.kubernetes.io/force-ssl-redirect: 'true'")
+	runReviews(t, site, []reviewCase{
+		{name: "same Secret", script: finish, want: []string{"Passed"}, unwanted: []string{"certificate"}},
+		{name: "another Secret", base: fileTexts{"base/route.yaml": route(onGateway)}, script: finish,
+			want: []string{"Passed", "the certificate for shop.test changes from that of Secret/shop/own to that of Secret/default/wide", lost}},
+		{name: "HTTPS ends", base: fileTexts{"base/route.yaml": route(onGateway), "base/gateway.yaml": gateway("hostname: other.test,", "")}, script: finish,
+			want: []string{"HTTPS ends for shop.test", lost}, unwanted: []string{"default:https, where"}},
+		{name: "host ends", script: finish + " base/route.yaml", unwanted: []string{lost, unrenewed}},
+		{name: "host gets its own Secret", base: fileTexts{"base/route.yaml": "", "base/ingress.yaml": sharedIngress("shop", "shop.test", "/")},
+			change: fileTexts{"base/ingress.yaml": ingress(issuer)}, unwanted: []string{lost}},
+		{name: "renewal ends", base: fileTexts{"base/route.yaml": set("")}, script: finish, exit: exitErrors, // for the missing Secret
+			want: []string{"nothing renews the certificate in Secret/shop/own"}},
+		{name: "a Certificate renews", base: fileTexts{"base/route.yaml": set("") + certificate}, script: finish, unwanted: []string{unrenewed}},
+		{name: "lost allowlist", base: fileTexts{"base/ingress.yaml": ingress("chancery.dev/route-policies: p"), "base/p.yaml": policy("ipAllow: [192.0.2.0/24]")},
+			script: finish, exit: exitErrors, want: []string{"access widens"}},
+		{name: "lost redirect", base: fileTexts{"base/ingress.yaml": redirecting}, script: finish, exit: exitErrors, want: []string{"access widens"}},
+	})
+}
+
+func TestReviewComparesACopyOfAHostWithItsOwnConnection(t *testing.T) {
+	const ca = `clientValidation: {caCertificateRefs: [{kind: Secret, name: ca}]}`
+	gateway := func(settings string) string {
+		return yamlObject("gateway.networking.k8s.io/v1", "Gateway", "name: g, namespace: shop", `spec: {gatewayClassName: c,
+ infrastructure: {parametersRef: {group: "", kind: ConfigMap, name: clients}}, listeners: [
+  {name: own, port: 443, protocol: HTTPS, hostname: shop.test, tls: {certificateRefs: [{name: own}]}},
+  {name: wide, port: 443, protocol: HTTPS, tls: {certificateRefs: [{name: wide}]}}]}`) +
+			yamlObject("v1", "ConfigMap", "name: clients, namespace: shop", fmt.Sprintf("data: {client.yaml: %q}", settings))
+	}
+	route := yamlObject("gateway.networking.k8s.io/v1", "HTTPRoute", "name: web, namespace: shop",
+		"spec: {parentRefs: [{name: g}], hostnames: [shop.test], rules: [{backendRefs: [{name: web, port: 80}]}]}")
+	withoutOwn := fileTexts{"base/gateway.yaml": strings.Replace(gateway("{}"), "hostname: shop.test", "hostname: old.test", 1)}
+	runReviews(t, fileTexts{"base/platform.yaml": sharedShop["base/platform.yaml"], "base/route.yaml": route}, []reviewCase{
+		{name: "public", base: fileTexts{"base/gateway.yaml": gateway("{}")}, change: withoutOwn, want: []string{"Passed"}},
+		{name: "client certificates", base: fileTexts{"base/gateway.yaml": gateway("listeners: {own: {" + ca + "}}")}, change: withoutOwn,
+			exit: exitErrors, want: []string{"access widens", "certificate"}},
+	})
 }

@@ -5,8 +5,11 @@ import (
 
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/certnames"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/manifest"
 	"github.com/chancery-gateway/chancery/translators/frontend/gatewayapi"
 )
 
@@ -38,6 +41,21 @@ func (r *Result) controllers() plan.Controllers {
 		}
 	}
 	return controllers
+}
+
+// CertificateWarnings describes the hosts that keep a route, but lose their certificate or its renewal.
+func (c *Comparison) CertificateWarnings() []snapshot.Diagnostic {
+	if len(c.now.Input.Unrendered) > 0 { // The source that failed to render may have the certificate, and is a gap already.
+		return nil
+	}
+	lost := certnames.Warnings(c.old.compared, c.now.compared, func(snapshot.Ref) bool { return true })
+	found := append(lost, c.now.Input.EndedRenewals(&c.old.Input.Revision, c.now.compared.Program)...)
+	for i, d := range found {
+		if o := c.now.Snapshot.Get(d.Object.GroupKind(), d.Object.Namespace, d.Object.Name); o != nil {
+			manifest.Resolve(o.Source, &found[i])
+		}
+	}
+	return found
 }
 
 // LostHosts returns the hosts that lose their last route. It omits those of a source that failed to render.

@@ -224,6 +224,7 @@ func (r *reviewer) compare(old, now *preview.Result) error {
 		manifest.Resolve(now.Snapshot.Get(d.Object.GroupKind(), d.Object.Namespace, d.Object.Name).Source, &d)
 		r.report.Errors = append(r.report.Errors, d)
 	}
+	r.report.Warnings = append(c.CertificateWarnings(), r.report.Warnings...) // The comment lists only the first few.
 	r.addBrokenCharts(now.Input)
 	r.report.MissingParents = missingParents(slices.Concat(old.Gaps, now.Gaps))
 	r.report.Unreadable = r.unreadableObjects(old.Snapshot, now.Snapshot)

@@ -71,7 +71,7 @@ type Widening struct {
 // ready for use. It is not safe for concurrent use.
 type Comparer struct {
 	// IgnoreServerName leaves out requests that the baseline rejects only because their host belongs to another TLS server name.
-	// A client can repeat those on the right connection, which is compared too.
+	// A client can repeat those on the right connection, which is compared too. Diff does not need it. See servernames.go.
 	IgnoreServerName bool
 	// PolicyChanges also compares the rewrites and request headers of routes with RoutePolicies. Set it before the first comparison.
 	PolicyChanges bool
@@ -120,10 +120,7 @@ func (c *Comparer) Compare(base, next *ir.Program) []Widening {
 		now := side{program: next, listener: l, patches: c.patches.next}
 		for _, conn := range connections(was, now) {
 			conn.newCredentials, conn.changedBackends = credentials, backends
-			if c.detailed { // It needs a review, but is no reason to close a port.
-				conn.weakenings = listutil.AppendFound(conn.weakenings, conn.forwardedWeakening())
-			}
-			conn.sameChainGuards = conn.keepsChainGuards() && c.patches.areEqual()
+			c.compareChains(conn)
 			c.patches.checkUnrouted(conn)
 			conn.removal = c.removal
 			conn.detailed = c.detailed
@@ -137,6 +134,15 @@ func (c *Comparer) Compare(base, next *ir.Program) []Widening {
 	}
 	c.previous, c.rules = nil, nil
 	return out
+}
+
+// compareChains records how the filter chains of a connection differ.
+func (c *Comparer) compareChains(conn *connection) {
+	conn.weakenings = conn.chainWeakenings()
+	if c.detailed { // It needs a review, but is no reason to close a port.
+		conn.weakenings = listutil.AppendFound(conn.weakenings, conn.forwardedWeakening())
+	}
+	conn.sameChainGuards = conn.keepsChainGuards() && c.patches.areEqual()
 }
 
 // compareConnection appends the widenings of a connection.

@@ -64,7 +64,6 @@ func connections(base, next side) []*connection {
 			}
 			byConfig[configs] = c
 		}
-		c.weakenings = c.chainWeakenings()
 		out = append(out, c)
 	}
 	add(false, "")

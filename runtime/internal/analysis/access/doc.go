@@ -40,7 +40,7 @@
 // # Reading order
 //
 //  1. The steps above: access.go, connection.go, hosts.go, rule.go and routes.go. lookup.go models Envoy's choice of a filter chain
-//     and a virtual host. responses.go is step 4 for a route with a fixed response or a redirect.
+//     and a virtual host. servernames.go handles status 421. responses.go is step 4 for a route with a fixed response or a redirect.
 //  2. The meaning of "weaker": the package strength, then guards.go, tls.go, restrictedpaths.go,
 //     policychanges.go, requestheaders.go and patches.go.
 //  3. Closing requests: closing.go and narrow.go. selector.go and area.go find requests to close without a second program.

@@ -110,40 +110,54 @@ func (m hostMap) selector(s *solver, p domainPair) []condition {
 // compareHosts appends the widenings of an HTTP connection.
 func (c *Comparer) compareHosts(out []Widening, conn *connection) []Widening {
 	m := mapHosts(conn)
-	for _, now := range conn.next.config.VirtualHosts {
-		pairs := m.pairs[now]
-		if len(pairs) == 0 || c.solver.stopped {
-			continue
+	own := ownConnections{comparer: c, actual: conn, hosts: &m}
+	scopesOf := func(p domainPair, x *candidate) [][]condition {
+		if c.detailed && isMisdirected(x.Baseline) {
+			return own.scopes(p)
 		}
-		// If all its hosts share one virtual host in the baseline too, one widening stands for all of them.
-		uniform := listutil.Every(pairs, func(p domainPair) bool { return m.base.hosts[p.base] == m.base.hosts[pairs[0].base] })
-		reported := map[*candidate]bool{}
-		for _, p := range pairs {
-			conn := conn.onHosts(m.base.hosts[p.base], now)
-			tables := c.tables(conn, m.base.hosts[p.base], now)
-			selector := &exclusionIndex{}
-			if !uniform && len(tables.candidates) > 0 {
-				selector = indexExclusions(m.selector(&c.solver, p))
+		return c.scopes(conn, p, x)
+	}
+	for _, now := range conn.next.config.VirtualHosts {
+		out = c.compareHost(out, conn, &m, now, scopesOf)
+	}
+	return append(out, own.widenings...)
+}
+
+// compareHost appends the widenings of one virtual host of the next side. scopesOf has the meaning of Comparer.scopes.
+func (c *Comparer) compareHost(out []Widening, conn *connection, m *hostMap, now *ir.VirtualHost,
+	scopesOf func(domainPair, *candidate) [][]condition) []Widening {
+	pairs := m.pairs[now]
+	if len(pairs) == 0 || c.solver.stopped || c.solver.exhausted() {
+		return out
+	}
+	// If all its hosts share one virtual host in the baseline too, one widening stands for all of them.
+	uniform := listutil.Every(pairs, func(p domainPair) bool { return m.base.hosts[p.base] == m.base.hosts[pairs[0].base] })
+	reported := map[*candidate]bool{}
+	for _, p := range pairs {
+		conn := conn.onHosts(m.base.hosts[p.base], now)
+		tables := c.tables(conn, m.base.hosts[p.base], now)
+		selector := &exclusionIndex{}
+		if !uniform && len(tables.candidates) > 0 {
+			selector = indexExclusions(m.selector(&c.solver, p))
+		}
+		for _, x := range tables.candidates {
+			if uniform && reported[x] {
+				continue
 			}
-			for _, x := range tables.candidates {
-				if uniform && reported[x] {
+			at := site{conn, m, p, tables, x}
+			for _, scope := range scopesOf(p, x) {
+				r, result := at.confirm(&c.solver, scope, nil)
+				if c.solver.exhausted() {
+					return out
+				}
+				if result == impossible {
 					continue
 				}
-				at := site{conn, &m, p, tables, x}
-				for _, scope := range c.scopes(conn, p, x) {
-					r, result := at.confirm(&c.solver, scope, nil)
-					if c.solver.exhausted() {
-						return out
-					}
-					if result == impossible {
-						continue
-					}
-					w := at.widening(r, result)
-					w.closing = at.closing(selector, scope)
-					out = append(out, w)
-					needsEachDomain := c.detailed && at.dependsOnHost()
-					reported[x] = scope == nil && !needsEachDomain
-				}
+				w := at.widening(r, result)
+				w.closing = at.closing(selector, scope)
+				out = append(out, w)
+				needsEachDomain := c.detailed && at.dependsOnHost()
+				reported[x] = scope == nil && !needsEachDomain
 			}
 		}
 	}

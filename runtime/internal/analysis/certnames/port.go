@@ -188,10 +188,13 @@ func (p *port) hostsBehind(chain *ir.FilterChain) routesByHost {
 		p.addRoutes(table, serverNamesOf(chain), chain.RouteOrigins(p.listener))
 		return table
 	}
-	config := ir.Find(p.result.Program.RouteConfigs, chain.HTTP.RouteConfig)
-	if config == nil {
-		return table
+	if config := ir.Find(p.result.Program.RouteConfigs, chain.HTTP.RouteConfig); config != nil {
+		p.addRoutesOf(table, config)
 	}
+	return table
+}
+
+func (p *port) addRoutesOf(table routesByHost, config *ir.RouteConfig) {
 	for _, v := range config.VirtualHosts {
 		for _, r := range v.Routes {
 			if !r.Own {
@@ -199,7 +202,6 @@ func (p *port) hostsBehind(chain *ir.FilterChain) routesByHost {
 			}
 		}
 	}
-	return table
 }
 
 func (p *port) addRoutes(table routesByHost, hosts []string, origins []ir.Origin) {

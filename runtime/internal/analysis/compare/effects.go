@@ -302,6 +302,7 @@ func ownerOf(r *ir.Route) snapshot.Ref { return cmp.Or(r.Origins...) }
 func replacedRoutes(a, b *ir.VirtualHost, domain string) (old, now []*ir.Route) {
 	// A wildcard's virtual host has routes for other hosts too.
 	hasOtherDomains := a != nil && b != nil && !slices.Equal(a.Domains, b.Domains)
+	names := movedNames(a, b, domain)
 	for change := range ir.DiffRoutes(routesOf(a), routesOf(b)) {
 		if change.Route.Role == ir.RoleSpelling { // It comes and goes with a guard, and is no rule that starts or ends.
 			continue
@@ -310,8 +311,11 @@ func replacedRoutes(a, b *ir.VirtualHost, domain string) (old, now []*ir.Route) 
 		if change.Added {
 			side, other = &now, a
 		}
-		if !hasOtherDomains || !forOtherHost(change.Route, other, domain) {
-			*side = append(*side, change.Route)
+		if hasOtherDomains && forOtherHost(change.Route, other, domain) {
+			continue
+		}
+		if r := onNames(change.Route, names); r != nil {
+			*side = append(*side, r)
 		}
 	}
 	return old, now

@@ -224,7 +224,10 @@ func (s *side) onAnotherListener(p *placement, all []*placement) (found *placeme
 		if hasTLS := other.chain.TLS != nil; hasTLS == wantsTLS {
 			return other
 		}
-		found = cmp.Or(found, other)
+		// Port 8443 also accepts clear text, but a reader would take its name for HTTPS.
+		if isClearOnTLSPort := wantsTLS && other.listener.TLSInspector; !isClearOnTLSPort {
+			found = cmp.Or(found, other)
+		}
 	}
 	return found
 }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/certnames"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/compare"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/scope"
@@ -148,6 +149,11 @@ func (t *Trial) DecideEdit(ctx context.Context, e Edit, admits func(*Outcome) bo
 	// The remaining steps only add warnings.
 	out.Removed = describeServiceLoss(r, o, e.Deletion)
 	out.Removed = append(out.Removed, describeSecondLists(w.base, r, e, out.Others)...)
+	isOwn := func(secret snapshot.Ref) bool { return secret.Namespace == o.Namespace }
+	for _, d := range certnames.Warnings(w.base, r, isOwn) {
+		d.Object = o.Ref // The route can be another team's.
+		out.Others = append(out.Others, d)
+	}
 	deadline := &warningDeadline{ctx: ctx, queue: &t.queue, arrival: arrival}
 	w.comparer.Stop = deadline
 	out.Abridged = deadline.ShouldStop()
