@@ -165,10 +165,20 @@ func isTypo(a, b string) bool {
 
 // Typos turns each diagnostic about a misspelled reference in a file into an error with a suggestion. It changes ds in
 // place, and inspects only the objects that have diagnostics.
-func Typos(s *snapshot.Snapshot, ds []snapshot.Diagnostic) {
-	index := newTargetIndex(s)
-	var last *snapshot.Object
-	var refs []Reference
+func Typos(s *snapshot.Snapshot, ds []snapshot.Diagnostic) { new(TypoFinder).Mark(s, ds) }
+
+// TypoFinder caches the references of unchanged objects between edits. The zero value is ready for use.
+type TypoFinder struct {
+	// Parsed counts the objects whose references were read.
+	Parsed int
+
+	references map[*snapshot.Object][]Reference
+}
+
+// Mark is Typos with that cache.
+func (f *TypoFinder) Mark(s *snapshot.Snapshot, ds []snapshot.Diagnostic) {
+	index, earlier := newTargetIndex(s), f.references
+	f.references = make(map[*snapshot.Object][]Reference, len(earlier))
 	for i := range ds {
 		d := &ds[i]
 		if d.Position.File == "" || d.Policy != "" || d.Path == "" || referenceFields[d.Object.GroupKind()] == nil {
@@ -178,9 +188,15 @@ func Typos(s *snapshot.Snapshot, ds []snapshot.Diagnostic) {
 		if o == nil {
 			continue
 		}
-		if o != last {
-			last, refs = o, Of(o)
+		refs, isKnown := f.references[o]
+		if !isKnown {
+			refs, isKnown = earlier[o]
 		}
+		if !isKnown {
+			refs = Of(o)
+			f.Parsed++
+		}
+		f.references[o] = refs
 		for _, r := range refs {
 			if !r.reportedBy(*d) {
 				continue

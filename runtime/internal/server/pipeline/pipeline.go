@@ -97,8 +97,9 @@ type Pipeline struct {
 	endpointSource *translators.Compiler
 	reevaluate     chan struct{}
 
-	// mu guards result, added, diagnostics and busySince.
+	// mu guards result, typos, added, diagnostics and busySince.
 	mu          sync.Mutex
+	typos       references.TypoFinder
 	result      *translators.Result
 	added       map[string][]snapshot.Diagnostic // diagnostics from outside the compiler, by reporter
 	diagnostics []snapshot.Diagnostic
@@ -326,7 +327,7 @@ func (p *Pipeline) reportDiagnostics() {
 	var current []snapshot.Diagnostic
 	if p.result != nil {
 		current = files.Summarize(slices.Clone(p.result.Diagnostics))
-		references.Typos(p.result.Snapshot, current)
+		p.typos.Mark(p.result.Snapshot, current)
 	}
 	for _, ds := range p.added {
 		current = append(current, ds...)
