@@ -31,7 +31,7 @@ func (s *stream) addJSON(line int, text []byte) bool {
 			}
 			if first && p.code != TooDeep {
 				// kubectl falls back to YAML, which allows comments, trailing commas and unquoted values.
-				if c, p := s.convert(text); p == nil {
+				if c, p := s.convertShared(text); p == nil {
 					s.addConverted(line, text, c)
 					return true
 				}

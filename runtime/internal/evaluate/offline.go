@@ -23,6 +23,8 @@ type Offline struct {
 	Config
 	// Validating is the time spent on validation and fallbacks.
 	Validating time.Duration
+	// Static is the static configuration that Envoy has loaded, or nil.
+	Static []byte
 
 	envoy      string
 	validators []*validator.Validator
@@ -104,7 +106,8 @@ func (o *Offline) validateStatic(ctx context.Context, r *translators.Result) ([]
 	if err := envoy.WriteStatic(&config, o.Settings.Bootstrap(r.Program), r.Resources); err != nil {
 		return nil, fmt.Errorf("the static configuration: %w", err)
 	}
-	message, err := proof.Validate(ctx, o.envoy, config.Bytes(), os.TempDir())
+	o.Static = config.Bytes()
+	message, err := proof.Validate(ctx, o.envoy, o.Static, os.TempDir())
 	if err != nil {
 		return nil, fmt.Errorf("validating with Envoy: %w", err)
 	}

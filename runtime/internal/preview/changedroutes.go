@@ -119,6 +119,10 @@ func hasSameSpec(a, b *snapshot.Object) bool {
 // behaveAlike ignores where the settings of the routes come from, as when their RoutePolicy gets another name.
 func behaveAlike(before, after map[*ir.Route]bool, hasSameSettings func(was, is *ir.Route) bool) bool {
 	var comparer ir.RouteComparer
+	// Describing the settings is slow, and would be wasted on the other copies of an unchanged route.
+	if includesRoutes(before, after, comparer.Equal) && includesRoutes(after, before, comparer.Equal) {
+		return true
+	}
 	isAlike := func(was, is *ir.Route) bool { return comparer.Equal(was, is) || hasSameSettings(was, is) }
 	return includesRoutes(before, after, isAlike) && includesRoutes(after, before, func(is, was *ir.Route) bool { return isAlike(was, is) })
 }

@@ -57,7 +57,7 @@ static.json and ads.json hold private keys and are readable by their owner only.
 			r = &translators.Result{Program: r.Program, Resources: r.Resources, Diagnostics: r.Diagnostics}
 			begun := time.Now()
 			heap.Reclaim()
-			o := output{result: r, settings: sess.Settings}
+			o := output{result: r, settings: sess.Settings, static: sess.Static}
 			written := sess.Progress.Begin("writing")
 			switch {
 			case load.EnvoyRejects(r) && emit == "static":

@@ -27,6 +27,8 @@ var emitted = []string{"static", "bootstrap", "ads", "clustermap", "ir", "diagno
 type output struct {
 	result   *translators.Result
 	settings *settings.Settings
+	// static is that part, if the validation has built it already.
+	static []byte
 }
 
 // part writes one part as JSON.
@@ -34,6 +36,10 @@ func (o output) part(w io.Writer, name string) error {
 	r := o.result
 	switch name {
 	case "static":
+		if o.static != nil {
+			_, err := w.Write(o.static)
+			return err
+		}
 		return envoy.WriteStatic(w, o.settings.Bootstrap(r.Program), r.Resources)
 	case "bootstrap":
 		options := envoy.BootstrapOptions{ADSAddress: o.settings.ADSAddress, DeferBackendStats: o.settings.DeferBackendStats}

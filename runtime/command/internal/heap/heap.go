@@ -36,7 +36,9 @@ type gcTuner struct {
 	commands int // the number of running commands
 	original int // the GC percentage to restore when no command runs
 	expected uint64
-	limited  bool // set by LimitGarbage
+	// sides counts the snapshots of the last call of Expect.
+	sides   uint64
+	limited bool // set by LimitGarbage
 }
 
 var gc gcTuner
@@ -59,6 +61,7 @@ func CollectRarely() func() {
 	gc.update(func() {
 		if gc.commands++; gc.commands == 1 {
 			gc.original, gc.expected = debug.SetGCPercent(-1), 0
+			gc.sides = 0
 		}
 	})
 	gc.watch.Do(gc.collected)
@@ -71,15 +74,20 @@ func CollectRarely() func() {
 	}
 }
 
-// Expect lets the heap grow to the size that compiling the snapshot needs.
-func Expect(s *snapshot.Snapshot, policies bool) {
-	gc.update(func() {
+// Expect lets the heap grow to the size that compiling the snapshots needs. A comparison has two, and keeps both results.
+func Expect(policies bool, sides ...*snapshot.Snapshot) {
+	var size uint64
+	for _, s := range sides {
 		if policies { // most of what Rego allocates is garbage
-			gc.expected += policyHeadroom
+			size += policyHeadroom
 		}
 		for kind := range s.AllKinds() {
-			gc.expected += heapPerObject * uint64(s.Len(kind))
+			size += heapPerObject * uint64(s.Len(kind))
 		}
+	}
+	gc.update(func() {
+		gc.expected = max(gc.expected, size)
+		gc.sides = uint64(len(sides))
 	})
 }
 
@@ -113,6 +121,8 @@ func (t *gcTuner) percent(live uint64) int {
 	if t.commands == 0 {
 		return min(max(int(100*serverHeadroom/live), minServerGCPercent), 100)
 	}
-	goal := max(live+gcHeadroom, t.expected, minHeapGoal)
+	// A comparison keeps both of its sides. With the headroom of one, it would collect twice as much, twice as often.
+	headroom := gcHeadroom * max(t.sides, 1)
+	goal := max(live+headroom, t.expected, minHeapGoal)
 	return max(minGCPercent, int(100*(goal-live)/live))
 }

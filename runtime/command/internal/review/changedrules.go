@@ -3,6 +3,8 @@ package review
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -12,7 +14,6 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/compare"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/rulediff"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
-	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
 	"github.com/chancery-gateway/chancery/runtime/internal/modules"
 	"github.com/chancery-gateway/chancery/runtime/internal/preview"
 )
@@ -43,7 +44,7 @@ func digestsOf(root, path string) map[string]string {
 			return nil
 		}
 		if content, err := fs.ReadFile(tree, name); err == nil {
-			digests[name] = plain.Digest(content)
+			digests[name] = fmt.Sprintf("%x", sha256.Sum256(content))
 		}
 		return nil
 	})

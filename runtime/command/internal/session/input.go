@@ -14,6 +14,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
+	"github.com/chancery-gateway/chancery/runtime/command/internal/heap"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/setup"
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/installation"
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/podinput"
@@ -155,6 +156,11 @@ func (sess *Session) ReadRevisions(ctx context.Context, revisions ...[]string) (
 		}
 	}
 	sess.noteUnusedRego(all[len(all)-1])
+	var sides []*snapshot.Snapshot
+	for _, r := range all {
+		sides = append(sides, r.Snapshot)
+	}
+	heap.Expect(sess.Settings.Policies != "", sides...)
 	return all, nil
 }
 

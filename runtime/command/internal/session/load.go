@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
-	"github.com/chancery-gateway/chancery/runtime/command/internal/heap"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/loops"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
@@ -73,6 +72,7 @@ func (sess *Session) Evaluate(ctx context.Context, c evaluate.Config, s *snapsho
 	if r, err = e.Evaluate(ctx, s, static); err != nil {
 		return nil, 0, cli.Failure("%w", err)
 	}
+	sess.Static = e.Static
 	if sess.Input.Preview {
 		r.Diagnostics = sess.previewDiagnostics(c, s, r)
 	} else {
@@ -155,7 +155,6 @@ func (sess *Session) LoadPaths(ctx context.Context, paths []string) (*input.Revi
 		return nil, nil, err
 	}
 	t.Load = time.Since(t.Begun)
-	heap.Expect(in.Snapshot, sess.Settings.Policies != "")
 	return in, t, nil
 }
 

@@ -26,6 +26,9 @@ type Session struct {
 	// ChecksClassless makes a command evaluate the Ingresses that are not served only because they lack a class.
 	ChecksClassless bool
 
+	// Static is static.json of the last evaluation, if it was built for Envoy.
+	Static []byte
+
 	// activePolicies returns the operator's policies; nil for none.
 	activePolicies func() *policies.Supply
 	admitter       atomic.Pointer[policies.Admitter]

@@ -40,7 +40,9 @@ type tree struct {
 	hasIndirectFiles bool
 	hasHiddenFiles   bool
 	hasModuleTests   bool
-	parsed           map[string]*file
+	// parsed caches read, and realPaths caches resolved.
+	parsed    map[string]*file
+	realPaths map[string]string
 	// routesIn counts, for each directory, the definitions of a route in its plain files.
 	routesIn map[string]map[snapshot.Ref]int
 }
@@ -56,6 +58,7 @@ type file struct {
 func newTree(o Options, side int, base *tree) *tree {
 	t := &tree{Options: o, side: side, root: o.Follower.Root(side), base: base,
 		packages: map[string]bool{}, consumed: map[string]bool{}, parsed: map[string]*file{}, routesIn: map[string]map[snapshot.Ref]int{}}
+	t.realPaths = map[string]string{}
 	for _, path := range o.Paths {
 		if t.isDir(path) {
 			t.scan(path, path, nil)
@@ -78,9 +81,12 @@ func (t *tree) isDir(path string) bool {
 
 // resolved returns a path without its links. The result is not local if the path is missing or leaves the repository.
 func (t *tree) resolved(path string) string {
+	if known, isCached := t.realPaths[path]; isCached {
+		return known
+	}
 	absolute, _ := filepath.EvalSymlinks(filepath.Join(t.root, path))
-	relative, _ := filepath.Rel(t.root, absolute)
-	return relative
+	t.realPaths[path], _ = filepath.Rel(t.root, absolute)
+	return t.realPaths[path]
 }
 
 func (t *tree) read(path string) *file {
