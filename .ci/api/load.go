@@ -18,7 +18,7 @@ import (
 	"golang.org/x/exp/apidiff"
 )
 
-// documentedDirectory matches the packages that docs/reference/upgrade.md lists.
+// documentedDirectory matches the packages that docs/reference/go-api.md lists.
 var documentedDirectory = regexp.MustCompile(`^(runtime/(compiler|command|report)|wasm/(sdk|abi)|snapshot/api/v\d\w*)$`)
 
 // listedPackage is a part of the output of `go list -json`.

@@ -1,6 +1,6 @@
 # Only TLS 1.3 to backends
 #
-# Requests to a [TLS backend](docs/reference/backends.md) with an older version get 503. It skips backends that get a PROXY header.
+# Requests to a [TLS backend](docs/reference/backends.md#use-tls-to-a-backend) with an older version get 503. It skips backends that get a PROXY header.
 # The recipe also covers the servers of guards, such as an auth server. **If such a server lacks TLS 1.3, a guard that fails open admits every request**, so check those servers first.
 # Adding or removing the recipe also [ends their running calls](docs/guides/translator-recipes.md#backends).
 #

@@ -1,6 +1,6 @@
 # Allow only some countries
 #
-# With `countries.example.com/allow: "SE, NO"`, clients from other countries and from unknown addresses get 403. The country is that of the [client address](docs/reference/gateway-services.md).
+# With `countries.example.com/allow: "SE, NO"`, clients from other countries and from unknown addresses get 403. The country is that of the [client address](docs/reference/client-address.md).
 #
 # Mount a MaxMind database in every pod, and in CI, at the path below. Without the file, the annotated routes respond with 503.
 # Envoy [rates its MaxMind extension](docs/reference/security.md#filter-maturity) as safe only for trusted clients.

@@ -1,6 +1,6 @@
 # The client's country for backends
 #
-# Backends get the country code of the [client address](docs/reference/gateway-services.md) in `x-country`. A client's own `x-country` is removed first, so an unknown address has no header. To reject requests, use [the recipe for countries](docs/guides/translator-recipes.md#allow-only-some-countries).
+# Backends get the country code of the [client address](docs/reference/client-address.md) in `x-country`. A client's own `x-country` is removed first, so an unknown address has no header. To reject requests, use [the recipe for countries](docs/guides/translator-recipes.md#allow-only-some-countries).
 #
 # Mount a MaxMind database in every pod with the chart's `volumes` and `volumeMounts` **before** you apply the recipe. Envoy rejects the listeners without the file, so `check` needs it at the same path.
 # Envoy [rates its MaxMind extension](docs/reference/security.md#filter-maturity) as safe only for trusted clients.

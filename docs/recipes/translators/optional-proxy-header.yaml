@@ -1,6 +1,6 @@
 # An optional PROXY header
 #
-# Listeners with [`proxyProtocol`](docs/reference/gateway-services.md) also accept connections without the PROXY header, as you need while you switch a load balancer.
+# Listeners with [`proxyProtocol`](docs/reference/client-address.md#behind-a-cloud-load-balancer) also accept connections without the PROXY header, as you need while you switch a load balancer.
 # **For such a connection, the load balancer counts as the client**, so an IP list that allows its address admits everyone.
 #
 # **Drains:** client connections. **Envoy:** 1.36. **Can admit requests:** yes.

@@ -1,6 +1,6 @@
 # Keep the backend's Server header
 #
-# By default, Envoy overwrites the header with [`serverName`](docs/reference/gateway-clients.md).
+# By default, Envoy overwrites the header with [`serverName`](docs/reference/defaults.md#settings-for-all-listeners).
 #
 # **Drains:** client connections. **Envoy:** 1.36. **Can admit requests:** no.
 

@@ -1,6 +1,6 @@
 # No traces for health checks
 #
-# With [tracing](docs/reference/gateway-clients.md), Envoy records no spans for the rules with the exact path `/healthz`. An older Envoy ignores the recipe.
+# With [tracing](docs/reference/defaults.md#settings-for-all-listeners), Envoy records no spans for the rules with the exact path `/healthz`. An older Envoy ignores the recipe.
 # **This rule reads all routes, so it [slows every edit](docs/performance.md#figures) in a large cluster.**
 #
 # **Drains:** nothing. **Envoy:** 1.40. **Can admit requests:** no.

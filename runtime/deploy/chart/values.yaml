@@ -219,7 +219,7 @@ service:
     port: 443
     targetPort: 8443
   # Chancery adds a UDP port for each port whose target is 8443. Do not list UDP 443 in ports: most tools then damage TCP 443.
-  # See docs/reference/gateway-clients.md.
+  # See docs/reference/gateway-clients.md#http3.
   http3: false
   # Annotations of the Service, such as the settings of a cloud's load balancer. See also gatewayServiceAnnotations.
   annotations: {}
@@ -236,7 +236,7 @@ service:
   # The client CIDR ranges that the load balancer admits. An empty list admits all.
   loadBalancerSourceRanges: []
   # If it is empty, a LoadBalancer gets Local, which keeps the client's address, except with replacesEmissary, or with AWS's PROXY
-  # protocol and instance targets. It is required beside an annotation that shares the address. See docs/reference/gateway-services.md.
+  # protocol and instance targets. It is required beside an annotation that shares the address. See docs/reference/client-address.md#client-ip-address.
   externalTrafficPolicy: ""
   # ClientIP sends the connections of one client address to the same pod.
   sessionAffinity: ""
@@ -388,7 +388,7 @@ affinity: {}
 # null spreads the pods over zones and nodes, as far as the cluster has them. [] sets no constraints.
 topologySpreadConstraints: null
 
-# Settings for all listeners, which go into the ConfigMap chancery-defaults. An edit restarts no pod. See docs/reference/gateway-clients.md.
+# Settings for all listeners, which go into the ConfigMap chancery-defaults. An edit restarts no pod. See docs/reference/defaults.md.
 defaults: {}
 #  tracing: {url: "http://otel-collector.monitoring:4317", percent: 5}
 #  accessLog: {format: JSON, level: Errors}
@@ -499,13 +499,13 @@ metrics:
 # See docs/reference/monitoring.md.
 trafficAttribution: false
 
-# Count the requests of each route, and measure their duration. See docs/reference/monitoring.md for the cost.
+# Count the requests of each route, and measure their duration. See docs/reference/monitoring.md#route-metrics for the cost.
 routeMetrics: false
 
-# Make each Envoy prefer the endpoints in its own zone, for Services with a trafficDistribution. See docs/reference/backends.md.
+# Make each Envoy prefer the endpoints in its own zone, for Services with a trafficDistribution. See docs/reference/backends.md#keep-traffic-in-its-zone.
 zoneRouting: false
 
-# Serve the hosts outside Gateways, such as those of Ingresses, to a load balancer that sends no TLS server name. See docs/reference/gateway-services.md.
+# Serve the hosts outside Gateways, such as those of Ingresses, to a load balancer that sends no TLS server name. See docs/reference/client-address.md#https-without-a-server-name.
 serveWithoutSNI: false
 
 # A pod for `helm test` that checks readiness.

@@ -26,7 +26,7 @@ var (
 			"error in tracing turns tracing off. After an error in rateLimitServer or in the YAML syntax, routes with a globalRateLimit "+
 			"respond with 503. If only Envoy rejects a log field, the log is omitted, or keeps its standard fields with traffic "+
 			"attribution.",
-		"Correct the reported field. docs/reference/gateway-clients.md lists the settings.")
+		"Correct the reported field. docs/reference/defaults.md lists the settings.")
 	codeDefaultsIgnored = snapshot.Notice.Code("CH-DEFAULTS-002", "An installation setting has no effect",
 		"The ConfigMap chancery-defaults is not in Chancery's namespace, or another object or setting takes precedence over its "+
 			"field. A review lists an edit of client.yaml or rateLimitServer as not checked if the ConfigMap is in another namespace, or "+

@@ -85,7 +85,7 @@ var moduleKeys = []struct {
 			"[Further fields](monitoring.md#add-fields-to-the-access-log) for the log of traffic attribution."},
 	}},
 	{"Client addresses and certificates", []moduleKey{
-		{"trusted_proxies", "list of ranges", "", "Proxies that may report the [client address](gateway-services.md)."},
+		{"trusted_proxies", "list of ranges", "", "Proxies that may report the [client address](client-address.md)."},
 		{"client_address_header", "string", "", "Header in which those proxies send the address, in place of `X-Forwarded-For`."},
 		{"use_remote_address", "boolean", "`true`",
 			"Takes the client address from the connection. With `false`, it comes from `X-Forwarded-For`, which a direct client can forge."},
@@ -142,7 +142,7 @@ var moduleKeys = []struct {
 		{"keepalive", "object", "", "TCP keepalive, with the number of `probes`, and `time` (or `idle_time`) and `interval` in seconds."},
 		{"cluster_idle_timeout_ms", "integer", "One hour", "Closes a connection that has had no request for this long. 0 disables the timeout."},
 		{"cluster_max_connection_lifetime_ms", "integer", "", "Drains a connection at this age."},
-		{"resolver", "string", "`kubernetes-service`", "Resolver of Ingresses and Mappings. With `endpoint`, they [connect to pods](backends.md)."},
+		{"resolver", "string", "`kubernetes-service`", "Resolver of Ingresses and Mappings. With `endpoint`, they [connect to pods](backends.md#pods-or-the-cluster-ip)."},
 		{"enable_ipv4", "boolean", "`true`", "Resolves the names of backends to IPv4 addresses."},
 		{"enable_ipv6", "boolean", "`false`, or `true` in an IPv6-only pod", "Resolves the names of backends to IPv6 addresses."},
 		{"use_ambassador_namespace_for_service_resolution", "boolean", "`false`",

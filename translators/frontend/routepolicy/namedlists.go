@@ -49,7 +49,7 @@ func (t *translation) ipAllow(path string, s *v1alpha1.RoutePolicySpec) {
 		guard.At = field // See ir.Feature.AwaitsLists.
 		guard.AwaitedLists = sortedNames(t.object.Annotations[v1alpha1.AnnotationAllowLists])
 		t.report(snapshot.Warning, targets.CodeListsIgnored, field, "no Policy with the library policy address_lists applies, so "+effect,
-			"create an enforced Policy as in docs/reference/route-guards.md, or remove the annotation")
+			"create an enforced Policy as in docs/reference/route-guards.md#allow-the-office-or-a-partner, or remove the annotation")
 	default:
 		t.report(snapshot.Warning, targets.CodeListsIgnored, field, "the lists are not applied from this field, so "+effect,
 			"name them in the annotation "+v1alpha1.AnnotationAllowLists)

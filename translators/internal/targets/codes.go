@@ -7,7 +7,7 @@ var CodeListsIgnored = snapshot.Notice.Code("CH-ATTACH-071", "Named address list
 	"An object refers to named IP lists, but no enforced Policy with the library policy address_lists supplies them, or the names are in a label "+
 		"or under a misspelled key. A RoutePolicy then allows only its own ipAllow. Without one, every client gets 403. "+
 		"On a route, Host, Gateway or ListenerSet, the names close the routes (CH-ATTACH-750). On another kind, they restrict no client.",
-	"Put the annotation chancery.dev/allow-lists on a RoutePolicy, and create an enforced Policy as in docs/reference/route-guards.md.")
+	"Put the annotation chancery.dev/allow-lists on a RoutePolicy, and create an enforced Policy as in docs/reference/route-guards.md#allow-the-office-or-a-partner.")
 
 // CodeConflict reports a traffic setting that an older policy overrides.
 var CodeConflict = snapshot.Conflict.Code("CH-ATTACH-004", "RoutePolicy setting conflicts with an older policy",

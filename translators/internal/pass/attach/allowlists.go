@@ -13,7 +13,7 @@ import (
 
 var codeDisjointLists = snapshot.Notice.Code("CH-ATTACH-070", "Allow lists of a route have no address in common",
 	"A client must be in every allow list of a route. No address is in all of them, so every request gets 403.",
-	"To allow the clients of either list, put both into one RoutePolicy. docs/reference/route-guards.md shows how to do that without copying ranges.")
+	"To allow the clients of either list, put both into one RoutePolicy. docs/reference/route-guards.md#allow-the-office-or-a-partner shows how to do that without copying ranges.")
 
 // checkAllowLists warns if no client can pass all allow lists of a route.
 func (p *pass) checkAllowLists(a *attachedRoute) {

@@ -20,7 +20,7 @@ var codeNeedsSNI = snapshot.Notice.Code("CH-LINK-041", "A host is not served wit
 		"hostname, or it is rejected. "+
 		"A host gets 421 without a server name if it asks for client certificates, has a stricter TLS version, cipher list "+
 		"or curve list, treats slashes or underscores differently from the default listener, or belongs to another Gateway.",
-	"See the message and docs/reference/gateway-services.md.")
+	"See the message and docs/reference/client-address.md#https-without-a-server-name.")
 
 // guestObstacle returns why a host's clients could bypass its TLS settings on the default connections, or "".
 func guestObstacle(own, byDefault *ir.DownstreamTLS) string {
@@ -47,7 +47,7 @@ func excludesSome(allowed, offered []string) bool {
 func (t *topology) reportNeedsSNI(o *snapshot.Object, severity snapshot.Severity, path, name, reason string) {
 	if o != nil {
 		message := fmt.Sprintf("%s is not served without a server name: %s", name, reason)
-		t.diagnostics = append(t.diagnostics, o.About(severity, codeNeedsSNI, path, message, "see docs/reference/gateway-services.md"))
+		t.diagnostics = append(t.diagnostics, o.About(severity, codeNeedsSNI, path, message, "see docs/reference/client-address.md#https-without-a-server-name"))
 	}
 }
 
