@@ -22,7 +22,7 @@ func CLI(root *cobra.Command) string {
 		p.row("["+c.CommandPath()+"](#"+strings.ReplaceAll(c.CommandPath(), " ", "-")+")", prose(c.Short))
 	}
 	shared := inputFlags(commands)
-	p.block("## Input flags\n\nThese flags select the [input](../guides/check.md). Each command lists those that it takes.")
+	p.block("## Input flags\n\nThese flags select the [input](../guides/check.md#input-of-the-commands). Each command lists those that it takes.")
 	p.flags(slices.Collect(maps.Values(shared)))
 	for _, c := range commands {
 		p.block("## %s", c.CommandPath())
