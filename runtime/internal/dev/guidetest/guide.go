@@ -38,7 +38,7 @@ type step struct {
 
 var (
 	blockOrStart = regexp.MustCompile("(?ms)^```([^\n]*)\n(.*?)^```|^Start from [^\n]*")
-	linkedPage   = regexp.MustCompile(`\]\((?:[./a-z]*/guides/)?([a-z-]+)\.md\)`)
+	linkedPage   = regexp.MustCompile(`\]\((?:[./a-z]*/guides/)?([a-z-]+)\.md(#[\w-]+)?\)`)
 	fileName     = regexp.MustCompile(`^\w+(?: title="(\S+)"|\n(?:#|//) (\S*\.\S+))\n`)
 	// A backslash continues a command on the next line.
 	commandLines = regexp.MustCompile(`^(?:.*\\\n)*.*`)
@@ -104,7 +104,10 @@ func parse(name, page string) []*Guide {
 			parts = append(parts, guide)
 		}
 		for _, link := range linkedPage.FindAllStringSubmatch(match[0], -1) {
-			guide.Needs = append(guide.Needs, link[1])
+			// A link to a section of another page is only a reference, such as install.md#build-the-image.
+			if linked, anchor := link[1], link[2]; anchor == "" || linked == name {
+				guide.Needs = append(guide.Needs, linked)
+			}
 		}
 	}
 	return parts

@@ -18,7 +18,7 @@ func TestPageIsSplitIntoPartsAndSteps(t *testing.T) {
 ~~~sh
 not run
 ~~~
-Start from [a cluster](install.md).
+Start from [a cluster](install.md) and [the files above](page.md#files), with [an image](c.md#image).
 ~~~console
 $ true
 $ echo \
@@ -28,7 +28,7 @@ one
 `, "~", "`")
 	want := []*Guide{
 		{"page", []string{"a", "b"}, []step{{file: "dir/a.yaml", content: "# dir/a.yaml\n"}, {file: "b.json", content: "{}\n"}}},
-		{"page", []string{Install}, []step{{command: "true"}, {command: "echo \\\n  one", output: "one"}}},
+		{"page", []string{Install, "page"}, []step{{command: "true"}, {command: "echo \\\n  one", output: "one"}}},
 	}
 	if got := parse("page", page); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %d parts, from %+v to %+v", len(got), got[0], got[len(got)-1])
