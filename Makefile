@@ -66,7 +66,7 @@ suite = mkdir -p out && $(prefer_downloaded_envoy) && GO="$(GO)" $(GO) run ./.ci
 # The compiler, the linker and the tests spend much of their time on garbage collection by default.
 test-integration race soak: export GOGC ?= 300
 # One compiler runs on each core, and the limit is for each of them.
-BUILDS := build modules servers module-test out/chancery out/machine-code
+BUILDS := bin/chancery modules servers module-test out/chancery out/machine-code
 $(BUILDS): export GOGC ?= 800
 $(BUILDS): export GOMEMLIMIT ?= 768MiB
 # Most quick tests have a heap of a few megabytes. The limit is for the others.
@@ -75,12 +75,12 @@ test test-newest-go mutation-test: export GOMEMLIMIT ?= 1500MiB
 # go.mod has the version of wazero, whose compiled code is kept there. Inside the tree, its changes would invalidate cached test results.
 test test-newest-go mutation-test test-integration race soak: export WASMTEST_DIR := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/chancery/wasmtest/$(firstword $(shell grep wazero go.mod | cksum))
 
-.PHONY: help run test test-changed test-newest-go mutation-test test-integration conformance dist race fuzz soak bench sizing generate docs build modules image image-test out/chancery out/machine-code envoy servers clean
+.PHONY: help run test test-changed test-newest-go mutation-test test-integration conformance dist race fuzz soak bench sizing generate docs build bin/chancery modules image image-test out/chancery out/machine-code envoy servers clean
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /  make \1\t/' | expand -t 26
 
-run: build $(ENVOY) ## build, then serve a copy of testdata/quickstart, two tenants, a guardrail and a Wasm module with a real Envoy
+run: bin/chancery $(ENVOY) ## build, then serve a copy of testdata/quickstart, two tenants, a guardrail and a Wasm module with a real Envoy
 	@bin/chancery demo
 
 test: envoy ## run the quick tests, which need no server but Envoy
@@ -119,14 +119,14 @@ fuzz: ## run each fuzzer of PACKAGES that matches FUZZ for FUZZTIME
 soak: envoy servers ## run all tests with all seeds, 5,000 routes in a cluster, and SOAK for each load test
 	$(prefer_downloaded_envoy); CHANCERY_SOAK=$(SOAK) DEPLOY_TEST_SCALE=5000 $(GO) test -count=1 -timeout 3h $(TESTFLAGS) $(LINT_PACKAGES)
 
-bench: build modules $(ENVOY) ## measure the figures of docs/performance.md (all Go benchmarks instead: PACKAGES=./...)
+bench: build $(ENVOY) ## measure the figures of docs/performance.md (all Go benchmarks instead: PACKAGES=./...)
 	-@$(MAKE) -s $(CACHE)/bin/chancery-$(RELEASE)
 	@$(MAKE) -s dist PLATFORMS=$$($(GO) env GOHOSTOS)/$$($(GO) env GOHOSTARCH)
 	@GO="$(GO)" $(GO) run ./.ci/bench -archive out/dist/*-$$($(GO) env GOHOSTARCH).tar.gz \
 		-release "$$(ls $(CACHE)/bin/chancery-$(RELEASE))" -envoy $(ENVOY_BINARY) $(BENCH_FLAGS) \
 		$(if $(filter command environment,$(origin PACKAGES)),$(PACKAGES))
 
-sizing: build $(ENVOY) ## measure the memory of a pod for the table in docs/performance.md#sizing (needs Linux)
+sizing: bin/chancery $(ENVOY) ## measure the memory of a pod for the table in docs/performance.md#sizing (needs Linux)
 	@$(GO) run ./.ci/bench -sizing -envoy $(ENVOY_BINARY) $(SIZING_FLAGS)
 
 $(CACHE)/bin/chancery-$(RELEASE):
@@ -149,7 +149,10 @@ $(CACHE)/site/installed: .ci/site/requirements.txt .ci/site/package-lock.json
 	cd $(@D) && npm ci --ignore-scripts --no-audit --no-fund
 	touch $@
 
-build: ## build bin/chancery
+# Commands look for the Wasm modules next to the executable, and cannot check the guards of other gateways without them.
+build: bin/chancery modules ## build bin/chancery, and the Wasm modules that it ships with
+
+bin/chancery:
 	@GO="$(GO)" .ci/build -ldflags '-w -X github.com/chancery-gateway/chancery/runtime/command.Version=$(VERSION)' -o bin/chancery .
 
 # $(call wasm_module,PACKAGE,FILE) builds a Wasm module and embeds its manifest.

@@ -33,7 +33,7 @@ jobs:
           envoy=$(ls "$RUNNER_TEMP"/envoy/lib/python3*/site-packages/envoy/_bin/envoy)
           "$envoy" --version
           echo "CHANCERY_ENVOY=$envoy" >> "$GITHUB_ENV"
-      - run: make build modules
+      - run: make build
       - name: Serve a request with make run
         run: |
           make envoy
