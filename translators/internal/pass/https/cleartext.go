@@ -175,20 +175,26 @@ func (x *clearHost) redirectsOf(side *httpsSide, host *ir.VirtualHost, r *ir.Rou
 		}
 	}
 	isGuarded := x.guardedDomains(side.guards, host, r, serving)
+	var public []string
 	for _, s := range serving {
-		if isGuarded[s.domain] {
+		switch {
+		case isGuarded[s.domain]:
 			guarded = append(guarded, s)
-		} else if s.closed == nil && needsHTTPS(r) {
-			others = append(others, s)
+		case s.closed == nil:
+			public = append(public, s.domain)
+			if needsHTTPS(r) {
+				others = append(others, s)
+			}
 		}
 	}
 	x.acceptsClaims = x.acceptsClaims || len(others) > 0
 	// A false claim of HTTPS would skip the listener's guard, so it counts only where Envoy checks the peer.
-	return append(x.redirectsTo(guarded, host, r, x.port.knowsProxies), x.redirectsTo(others, host, r, true)...)
+	return append(x.redirectsTo(guarded, public, host, r, x.port.knowsProxies), x.redirectsTo(others, nil, host, r, true)...)
 }
 
 // redirectsTo returns one redirect for each domain of the HTTPS hosts, or a single one if that covers the whole host.
-func (x *clearHost) redirectsTo(secure []secureHost, host *ir.VirtualHost, r *ir.Route, sparesClaims bool) (added []*ir.Route) {
+// The redirect for a wildcard leaves out the spared domains below it.
+func (x *clearHost) redirectsTo(secure []secureHost, spared []string, host *ir.VirtualHost, r *ir.Route, sparesClaims bool) (added []*ir.Route) {
 	ports := map[string]uint32{}
 	var domains []string
 	for _, s := range secure {
@@ -205,15 +211,30 @@ func (x *clearHost) redirectsTo(secure []secureHost, host *ir.VirtualHost, r *ir
 		port, isServed := ports[hostname.WithoutPort(domain)]
 		return !isServed || port != first
 	}
-	if !slices.ContainsFunc(host.Domains, differs) && !slices.ContainsFunc(domains, differs) {
+	if len(spared) == 0 && !slices.ContainsFunc(host.Domains, differs) && !slices.ContainsFunc(domains, differs) {
 		return x.redirect(r, first, sparesClaims)
 	}
 	for _, domain := range domains {
+		exclusions := exclusionsBelow(domain, spared)
 		for _, condition := range hostConditions(domain) {
-			added = append(added, x.redirect(r, ports[domain], sparesClaims, condition)...)
+			added = append(added, x.redirect(r, ports[domain], sparesClaims, append([]ir.ValueMatch{condition}, exclusions...)...)...)
 		}
 	}
 	return added
+}
+
+// exclusionsBelow returns conditions that leave out those of the names that the domain covers.
+func exclusionsBelow(domain string, names []string) (exclusions []ir.ValueMatch) {
+	for _, name := range names {
+		if !hostname.Covers(domain, name) {
+			continue
+		}
+		for _, condition := range hostConditions(name) {
+			condition.Invert = true
+			exclusions = append(exclusions, condition)
+		}
+	}
+	return exclusions
 }
 
 // hostConditions returns alternatives for a domain with any port. An exact name needs no regular expression, whose size is limited.
