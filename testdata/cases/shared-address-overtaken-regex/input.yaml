@@ -26,3 +26,7 @@
 {apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: by-blog, namespace: shop, annotations: {chancery.dev/route-policies: office}}, spec: {parentRefs: [{name: main, namespace: default}], hostnames: [d.test], rules: [{matches: [{path: {type: RegularExpression, value: ".*/admin"}}], backendRefs: [{name: web, port: 80}]}]}}
 ---
 {apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: blog, namespace: blog}, spec: {parentRefs: [{name: main, namespace: default}], hostnames: [d.test], rules: [{matches: [{path: {value: /articles}}], backendRefs: [{name: web, port: 80}]}]}}
+---
+{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: writes, namespace: shop, annotations: {chancery.dev/route-policies: office}}, spec: {parentRefs: [{name: main, namespace: default}], hostnames: [e.test], rules: [{matches: [{method: POST, path: {type: RegularExpression, value: "/api/.*"}}], backendRefs: [{name: web, port: 80}]}]}}
+---
+{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: reads, namespace: shop}, spec: {parentRefs: [{name: main, namespace: default}], hostnames: [e.test], rules: [{matches: [{method: GET, path: {value: /api/products}}], backendRefs: [{name: web, port: 80}]}]}}

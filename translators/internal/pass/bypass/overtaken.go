@@ -62,13 +62,24 @@ func overtakes(prefix, regex *rule) bool {
 		return f.ControlsAccess() && !strength.CertainlyHas(prefix.Features, f, regex.Features)
 	}
 	isLonger := len(prefix.paths.Path) >= len(regex.Match.Path) // An Ingress also wins with an equal length.
-	if !isLonger || !slices.ContainsFunc(regex.Features, isLacking) {
+	areApart := contradict(prefix.Match.Headers, regex.Match.Headers) || contradict(prefix.Match.Query, regex.Match.Query)
+	if !isLonger || areApart || !slices.ContainsFunc(regex.Features, isLacking) {
 		return false
 	}
 	if prefix.paths.PathKind == ir.PathPrefix {
 		return re2match.MayStartWith(regex.Match.Path, prefix.start)
 	}
 	return re2match.Full(regex.Match.Path, prefix.start) || re2match.MayStartWith(regex.Match.Path, prefix.start+"/")
+}
+
+// contradict reports whether two lists require different values for one name, such as GET and POST.
+func contradict(a, b []ir.ValueMatch) bool {
+	isExact := func(c ir.ValueMatch) bool { return c.Kind == ir.ValueExact && !c.Invert }
+	return slices.ContainsFunc(a, func(x ir.ValueMatch) bool {
+		return slices.ContainsFunc(b, func(y ir.ValueMatch) bool {
+			return x.Name == y.Name && isExact(x) && isExact(y) && !strings.EqualFold(x.Value, y.Value)
+		})
+	})
 }
 
 func overtakenWarning(regex, prefix *rule) snapshot.Diagnostic {
