@@ -55,8 +55,10 @@ func (c *connection) droppedBefore(was, now *ir.Route, backend ir.WeightedCluste
 		return nil
 	}
 	names := slices.Concat(droppedBy(was.RequestHeaders), droppedBy(predecessors[0].RequestHeaders))
+	// Another host's identity header is removed only for strangers, and a new guard that keeps those out widens nothing.
+	gainsGuard := strength.MayAdmitStrangers(ir.GuardsOf(c.base.chain, was)) && !strength.MayAdmitStrangers(ir.GuardsOf(c.next.chain, now))
 	for _, f := range was.Features {
-		if f.ReservedHeaders != nil { // The identity headers of a guard are compared with that guard.
+		if f.ReservedHeaders != nil && !gainsGuard { // The identity headers of a guard are compared with that guard.
 			names = append(names, droppedBy(ir.HeaderChanges{Remove: f.ReservedHeaders.Names})...)
 		}
 	}
