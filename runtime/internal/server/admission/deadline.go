@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
 
 // This file responds before the API server's deadline. A compile cannot be interrupted, so the checks run in another goroutine, and
@@ -26,6 +28,7 @@ func (a *Reviewer) validateInTime(ctx context.Context, request *admissionRequest
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)*3/4)
 			defer cancel()
+			a.awaitFirstSnapshot(ctx)
 		}
 		q.count = a.startCount(ctx, q) // It must not wait for the dry run, which can use all the time.
 	}
@@ -45,6 +48,16 @@ func (a *Reviewer) validateInTime(ctx context.Context, request *admissionRequest
 		a.requireCount(ctx, q, r)
 	}
 	return r
+}
+
+// awaitFirstSnapshot lets a Policy that arrives right after the start be counted, instead of being rejected at once.
+func (a *Reviewer) awaitFirstSnapshot(ctx context.Context) {
+	const interval = 50 * time.Millisecond
+	for a.Trial.Live() == nil {
+		if !delay.Sleep(ctx, interval) {
+			return
+		}
+	}
 }
 
 // mutateInTime returns the response of the mutating webhook before ctx ends. The gateway applies a skipped mutation itself.
