@@ -52,10 +52,10 @@ func Check(v *snapshot.View, namespace string) error {
 	case Unbound:
 		return fmt.Errorf("namespace %s has no RoleBinding %s; create it, for the ClusterRole %[2]s and Chancery's ServiceAccount", namespace, binding)
 	case Denied:
-		return fmt.Errorf("Chancery may not list the Secrets of namespace %s; its RoleBinding %s must bind the ClusterRole %[2]s to Chancery's ServiceAccount",
+		return fmt.Errorf("the gateway may not list the Secrets of namespace %s; its RoleBinding %s must bind the ClusterRole %[2]s to Chancery's ServiceAccount",
 			namespace, binding)
 	case Unlisted:
-		return fmt.Errorf("Chancery may not list the RoleBindings named %s; allow list and watch on them, and create one in namespace %s", binding, namespace)
+		return fmt.Errorf("the gateway may not list the RoleBindings named %s; allow list and watch on them, and create one in namespace %s", binding, namespace)
 	}
 	return nil
 }

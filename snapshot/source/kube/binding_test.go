@@ -117,8 +117,8 @@ func expectReach(t *testing.T, s *snapshot.Snapshot, prefixes map[string]string)
 
 const (
 	unbound  = "(namespace "
-	denied   = "(Chancery may not list the Secrets"
-	unlisted = "(Chancery may not list the RoleBindings"
+	denied   = "(the gateway may not list the Secrets"
+	unlisted = "(the gateway may not list the RoleBindings"
 )
 
 func TestSecretsFollowTheBinding(t *testing.T) {

@@ -9,9 +9,8 @@ import (
 type outcome int
 
 const (
-	passed outcome = iota
-	// tolerated means that the policy only warns or audits.
-	tolerated
+	// tolerated means that the policy only warns or audits. The zero value stands for an object that passes.
+	tolerated outcome = iota + 1
 	waived
 	denied
 )
