@@ -119,12 +119,23 @@ func (c *guideCluster) react(command string) {
 	case strings.HasPrefix(command, "etcdutl snapshot restore"):
 		c.check(c.cluster.RestoreEtcd(filepath.Join(c.shell.Dir, "restored")))
 	case command == "kubectl apply -f shop.yaml":
+		c.addShopPod()
 		c.client.Apply(fmt.Sprintf(shopEndpoints, c.shopPort, podIP))
 	case command == "kubectl apply -f certificate.yaml":
 		c.issueCertificates()
 	default:
 		c.updateLoadBalancer()
 	}
+}
+
+// addShopPod creates the Pod that a tenant's endpoint must belong to.
+func (c *guideCluster) addShopPod() {
+	c.client.Apply(`{apiVersion: v1, kind: ServiceAccount, metadata: {name: default, namespace: shop}}`)
+	c.client.Apply(`{apiVersion: v1, kind: Pod, metadata: {name: web, namespace: shop}, spec: {containers: [{name: web, image: web}]}}`)
+	status := fmt.Appendf(nil, `{"status": {"phase": "Running", "podIP": %[1]q, "podIPs": [{"ip": %[1]q}]}}`, podIP)
+	pods := coreclient.NewForConfigOrDie(c.cluster.Config()).Pods("shop")
+	_, err := pods.Patch(c.t.Context(), "web", types.MergePatchType, status, metav1.PatchOptions{}, "status")
+	c.check(err)
 }
 
 // updateLoadBalancer gives the Gateway's Service an address, and sends curl's requests to the Service's target ports.

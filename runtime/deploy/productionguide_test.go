@@ -10,7 +10,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/dynamic"
-	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/secretdata"
 	"github.com/chancery-gateway/chancery/runtime/internal/dev/guidetest"
@@ -29,7 +28,6 @@ func TestProductionGuide(t *testing.T) {
 	c.client.Apply(fmt.Sprintf(schemalessCRD, "servicemonitors", "ServiceMonitor", "monitoring.coreos.com"))
 	c.client.Apply(fmt.Sprintf(schemalessCRD, "prometheusrules", "PrometheusRule", "monitoring.coreos.com"))
 	c.shell.Follow(guidetest.Find(t, guides, guidetest.Install))
-	c.addShopPod()
 	c.removeWebhooks()
 	c.shell.After = c.react
 	c.shell.Follow(guidetest.Find(t, guides, productionGuide))
@@ -101,16 +99,6 @@ func (c *splitCluster) react(command string) {
 		c.awaitInternalGateway("waiting for an Envoy of pool internal")
 		c.startProxy("--pool=internal")
 	}
-}
-
-// addShopPod creates the Pod that a tenant's endpoint must belong to.
-func (c *splitCluster) addShopPod() {
-	c.client.Apply(`{apiVersion: v1, kind: ServiceAccount, metadata: {name: default, namespace: shop}}`)
-	c.client.Apply(`{apiVersion: v1, kind: Pod, metadata: {name: web, namespace: shop}, spec: {containers: [{name: web, image: web}]}}`)
-	status := fmt.Appendf(nil, `{"status": {"phase": "Running", "podIP": %[1]q, "podIPs": [{"ip": %[1]q}]}}`, podIP)
-	pods := coreclient.NewForConfigOrDie(c.cluster.Config()).Pods("shop")
-	_, err := pods.Patch(c.t.Context(), "web", types.MergePatchType, status, metav1.PatchOptions{}, "status")
-	c.check(err)
 }
 
 // removeWebhooks deletes the configurations that startRelease has changed, because Helm cannot upgrade them.

@@ -72,19 +72,24 @@ func adoptingCompiler(x translators.Extender) *translators.Compiler {
 	return translators.New(translators.Options{FrontEnds: []translators.FrontEnd{f, gatewayapi.New(f, gatewayapi.Options{}), routepolicy.New(f)}, Extender: x})
 }
 
-// describeMove returns the closed routes of movingSite, the client settings of port 80, and the codes of the warnings and errors.
+// describeMove returns the closed routes of movingSite, the client settings and redirects of port 80, and the codes of the warnings
+// and errors.
 func describeMove(r *translators.Result) string {
 	var closed, settings, codes []string
+	redirects := false
 	for _, url := range []string{"http://a/", "http://a/office", "https://a/", "https://a/office", "http://a:5432/"} {
 		request, _ := simulator.ParseRequest("GET", url, nil)
-		if o := simulator.Simulate(r.Program, request).Outcomes[0]; len(o.Clusters) == 0 || o.Clusters[0].Name == ir.ClosedCluster {
+		switch o := simulator.Simulate(r.Program, request).Outcomes[0]; {
+		case o.Kind == simulator.Redirected:
+			redirects = true
+		case len(o.Clusters) == 0 || o.Clusters[0].Name == ir.ClosedCluster:
 			closed = append(closed, strings.Replace(url, "://a", "", 1))
 		}
 	}
 	l := r.Program.Listeners[slices.IndexFunc(r.Program.Listeners, func(l *ir.Listener) bool { return l.Port == 80 })]
 	h := l.Chains[0].HTTP
 	for name, isSet := range map[string]bool{
-		"proxy": l.ProxyProtocol, "hops": h.TrustedHops > 0, "ranges": h.TrustedProxies.Ranges != "", "idle": h.Settings.IdleTimeoutMillis != nil,
+		"proxy": l.ProxyProtocol, "hops": h.TrustedHops > 0, "ranges": h.TrustedProxies.Ranges != "", "toHTTPS": redirects, "idle": h.Settings.IdleTimeoutMillis != nil,
 		"//": h.Settings.MergeSlashes, "307": h.Settings.RedirectEscapedSlashes, "400": h.Settings.RejectEscapedSlashes,
 		"_":     h.Settings.HeadersWithUnderscoresAction == "REJECT_REQUEST",
 		"keeps": !h.ProtectForwardingHeaders, "-" + h.RemoveRequestHeaders: h.RemoveRequestHeaders != "",
@@ -117,8 +122,9 @@ func TestEnvoyGatewayGuardsAreAppliedOrClose(t *testing.T) {
 		mutual, lua   = "tls: {clientValidation: {caCertificateRefs: [{name: cert}]}}", "lua: [{inline: x}]"
 		frontend      = "default: {validation: {caCertificateRefs: [{group: '', kind: ConfigMap, name: cert}]}}"
 		unchanged     = "[] [// 307 _] []"
+		identifies    = "[] [// 307 _ toHTTPS] []"
 		losesAddress  = "[http/office https/office] [// 307 _] [ATTACH-020 EXTEND-002]"
-		losesIdentity = "[https/ https/office] [// 307 _] [ATTACH-020]"
+		losesIdentity = "[https/ https/office] [// 307 _ toHTTPS] [ATTACH-020]"
 	)
 	clients := func(fields string) string { return policyFor("ClientTrafficPolicy", "p", "Gateway/edge", fields) }
 	byHand := func(settings string) string {
@@ -190,16 +196,16 @@ func TestEnvoyGatewayGuardsAreAppliedOrClose(t *testing.T) {
 		{"redirect with globally merged slashes", byHand("escapedSlashes: UnescapeAndRedirect") + global("merge_slashes: true"), "[] [// 307] []"},
 		{"stricter Module resource", clients("path: {disableMergeSlashes: true}, headers: {withUnderscoresAction: DropHeader}") +
 			global("merge_slashes: true, reject_requests_with_escaped_slashes: true, headers_with_underscores_action: REJECT_REQUEST"), "[] [// 400 _] []"},
-		{"certificates", clients(mutual + ", timeout: {http: {streamIdleTimeout: 1h}}"), unchanged},
-		{"certificates with names", clients(strings.Replace(mutual, "caC", "subjectAltNames: {dnsNames: [{value: a}]}, caC", 1)), unchanged},
-		{"certificates with hashes", clients(strings.Replace(mutual, "caC", "spkiHashes: [a], caC", 1)), "[https/ https/office] [// 307 _] [ATTACH-020 EXTEND-002]"},
+		{"certificates", clients(mutual + ", timeout: {http: {streamIdleTimeout: 1h}}"), identifies},
+		{"certificates with names", clients(strings.Replace(mutual, "caC", "subjectAltNames: {dnsNames: [{value: a}]}, caC", 1)), identifies},
+		{"certificates with hashes", clients(strings.Replace(mutual, "caC", "spkiHashes: [a], caC", 1)), "[https/ https/office] [// 307 _ toHTTPS] [ATTACH-020 EXTEND-002]"},
 		{"certificates of a dropped CA", clients(strings.Replace(mutual, "name: cert", "kind: Secret", 1)), "[] [// 307 _] [GATEWAY-041 GATEWAY-043]"},
 		{"certificates on an insecure port", clients(mutual) + edgeGateway("eg", "tls: {frontend: {"+strings.Replace(frontend, "caC", "mode: AllowInsecureFallback, caC", 1)+"}}"), losesIdentity},
-		{"certificates missing by hand", clients(mutual) + byHand("mergeSlashes: true"), "[https/ https/office] [//] [ATTACH-020]"},
-		{"certificates of a listener by hand", clients(mutual) + byHand("listeners: {https: {clientValidation: {caCertificateRefs: [{kind: Secret, name: cert}]}}}"), "[] [] []"},
-		{"certificates replaced by hand", clients(mutual) + edgeGateway("eg", "tls: {frontend: {"+frontend+"}}"), unchanged},
-		{"certificates of another CA", clients(strings.Replace(mutual, "name: cert", "name: ca", 1)) + edgeGateway("eg", "tls: {frontend: {"+frontend+"}}"), "[] [// 307 _] [ATTACH-021]"},
-		{"certificates on other ports", clients(mutual) + edgeGateway("eg", "tls: {frontend: {perPort: [{port: 443, tls: {}}], "+frontend+"}}"), unchanged},
+		{"certificates missing by hand", clients(mutual) + byHand("mergeSlashes: true"), "[https/ https/office] [// toHTTPS] [ATTACH-020]"},
+		{"certificates of a listener by hand", clients(mutual) + byHand("listeners: {https: {clientValidation: {caCertificateRefs: [{kind: Secret, name: cert}]}}}"), "[] [toHTTPS] []"},
+		{"certificates replaced by hand", clients(mutual) + edgeGateway("eg", "tls: {frontend: {"+frontend+"}}"), identifies},
+		{"certificates of another CA", clients(strings.Replace(mutual, "name: cert", "name: ca", 1)) + edgeGateway("eg", "tls: {frontend: {"+frontend+"}}"), "[] [// 307 _ toHTTPS] [ATTACH-021]"},
+		{"certificates on other ports", clients(mutual) + edgeGateway("eg", "tls: {frontend: {perPort: [{port: 443, tls: {}}], "+frontend+"}}"), identifies},
 		{"certificates overridden", clients(mutual) + policyFor("ClientTrafficPolicy", "q", "Gateway/edge/https", ""), unchanged},
 		{"extension", extension, "[http/office https/office] [// 307 _] [ATTACH-020]"},
 		{"extension of the Gateway", policyFor("EnvoyExtensionPolicy", "e", "Gateway/edge", lua), "[http/ http/office https/ https/office] [// 307 _] [ATTACH-020]"},
@@ -236,13 +242,13 @@ func TestEnvoyGatewayGuardsAreAppliedOrClose(t *testing.T) {
 	office := snapshot.Ref{Group: api.KindSecurityPolicy.Group, Kind: "SecurityPolicy", Namespace: "shop", Name: "office"}
 	expect("without the module", nil, site.Derive(parse(t, clients(mutual)+extension), []snapshot.Ref{office}, nil), "[] [] []")
 	inDefault := strings.ReplaceAll(movingSite()+clients(hops+", "+mutual)+extension, ", namespace: shop", "")
-	expect("without namespaces", m.fork(), snapshotOf(t, inDefault), "[http/office https/office] [// 307 _ hops] [ATTACH-020]")
+	expect("without namespaces", m.fork(), snapshotOf(t, inDefault), "[http/office https/office] [// 307 _ hops toHTTPS] [ATTACH-020]")
 
 	module.Grant.Writes = []abi.Scope{{Kind: "RoutePolicy.chancery.dev"}, {Kind: abi.KindTarget}}
 	m.Host().Apply([]wasm.Spec{module})
 	must(t, m.Settle(t.Context()))
 	expect("grant without ConfigMap", m, site.Derive(parse(t, clients(hops)), nil, nil), losesAddress)
-	expect("certificates without that grant", m, site.Derive(parse(t, clients(mutual)), nil, nil), "[https/ https/office] [// 307 _] [ATTACH-020 EXTEND-002]")
+	expect("certificates without that grant", m, site.Derive(parse(t, clients(mutual)), nil, nil), "[https/ https/office] [// 307 _ toHTTPS] [ATTACH-020 EXTEND-002]")
 }
 
 func TestModuleThatReadsBothKindsClosesRoutes(t *testing.T) {
