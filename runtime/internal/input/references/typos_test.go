@@ -97,3 +97,25 @@ func TestTypoIsSuggestedOnTheCompilersDiagnostic(t *testing.T) {
 		})
 	}
 }
+
+func TestEditParsesOnlyTheChangedObjectForItsDiagnostics(t *testing.T) {
+	t.Parallel()
+	var text strings.Builder
+	for i := range 50 {
+		text.WriteString(objecttest.Manifest("Mapping", fmt.Sprint("m", i), fmt.Sprintf("prefix: /%d, resolver: endpoint, service: absent", i)))
+	}
+	s, err := files.Load([]string{"-"}, strings.NewReader(text.String()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	compiler := translators.New(translators.Options{FrontEnds: []translators.FrontEnd{emissary.New(emissary.Options{Namespace: "app"})}})
+	ds := compiler.Compile(s).Diagnostics
+	var finder TypoFinder
+	finder.Mark(s, slices.Clone(ds))
+	edited := *slices.Collect(s.List(ds[len(ds)-1].Object.GroupKind()))[0]
+	edited.Hash[0]++
+	finder.Mark(s.Derive([]*snapshot.Object{&edited}, nil, nil), ds)
+	if finder.Parsed != 51 {
+		t.Errorf("parsed %d objects, want 50 and then one", finder.Parsed)
+	}
+}
