@@ -123,7 +123,7 @@ bench: build $(ENVOY) ## measure the figures of docs/performance.md (all Go benc
 	-@$(MAKE) -s $(CACHE)/bin/chancery-$(RELEASE)
 	@$(MAKE) -s dist PLATFORMS=$$($(GO) env GOHOSTOS)/$$($(GO) env GOHOSTARCH)
 	@GO="$(GO)" $(GO) run ./.ci/bench -archive out/dist/*-$$($(GO) env GOHOSTARCH).tar.gz \
-		-release "$$(ls $(CACHE)/bin/chancery-$(RELEASE))" -envoy $(ENVOY_BINARY) $(BENCH_FLAGS) \
+		-release "$$(ls $(CACHE)/bin/chancery-$(RELEASE))" -previous "$$(GO="$(GO)" .ci/previous-release)/chancery" -envoy $(ENVOY_BINARY) $(BENCH_FLAGS) \
 		$(if $(filter command environment,$(origin PACKAGES)),$(PACKAGES))
 
 sizing: bin/chancery $(ENVOY) ## measure the memory of a pod for the table in docs/performance.md#sizing (needs Linux)

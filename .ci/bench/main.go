@@ -19,16 +19,18 @@ import (
 )
 
 var (
-	binary     = flag.String("chancery", "bin/chancery", "binary to measure")
-	release    = flag.String("release", "", "binary of the last release")
-	archive    = flag.String("archive", "", "archive that make dist writes for this platform")
-	input      = flag.String("input", "", "manifest with 10,000 Mappings (default: generated)")
-	largeInput = flag.String("large-input", "", "manifest with 100,000 Mappings (default: generated)")
-	envoy      = flag.String("envoy", "envoy", "Envoy binary that serves the shapes")
-	onlyShapes = flag.Bool("shapes", false, "measure only the shapes")
-	onlyWaits  = flag.Bool("waits", false, "measure only the commands that users wait for")
-	modules    = flag.String("modules", "bin/modules", "directory that make modules writes")
-	runs       = flag.Int("runs", 5, "runs of each command")
+	binary      = flag.String("chancery", "bin/chancery", "binary to measure")
+	release     = flag.String("release", "", "binary of the reference release")
+	previous    = flag.String("previous", "", "binary of the previous release")
+	archive     = flag.String("archive", "", "archive that make dist writes for this platform")
+	input       = flag.String("input", "", "manifest with 10,000 Mappings (default: generated)")
+	largeInput  = flag.String("large-input", "", "manifest with 100,000 Mappings (default: generated)")
+	envoy       = flag.String("envoy", "envoy", "Envoy binary that serves the shapes")
+	onlyShapes  = flag.Bool("shapes", false, "measure only the shapes")
+	onlyWaits   = flag.Bool("waits", false, "measure only the commands that users wait for")
+	onlyReviews = flag.Bool("reviews", false, "measure only review and diff, and compare with the previous release")
+	modules     = flag.String("modules", "bin/modules", "directory that make modules writes")
+	runs        = flag.Int("runs", 5, "runs of each command")
 
 	sizing      = flag.Bool("sizing", false, "print only the memory of a pod for each shape")
 	sizedHosts  = flag.String("hosts", "2000", "numbers of hosts for -sizing")
@@ -53,6 +55,10 @@ func main() {
 	if flag.NArg() > 0 {
 		r.goTest(append([]string{"-bench", ".", "-benchmem"}, flag.Args()...)...)
 		print(&text, r.order, r.numbers)
+	} else if *onlyReviews {
+		r.measureReviews()
+		print(&text, r.order, r.numbers)
+		r.printTargets(&text, reviewTargets)
 	} else if *onlyWaits {
 		r.measureWaits()
 		print(&text, r.order, r.numbers)
@@ -61,13 +67,14 @@ func main() {
 		r.measureShapes()
 		if !*onlyShapes {
 			r.measureWaits()
+			r.measureReviews()
 			r.measureCommands()
 			for _, b := range suite {
 				r.goTest(b[0], "-bench", b[1], "-benchtime", b[2])
 			}
 		}
 		print(&text, r.order, r.numbers)
-		r.printTargets(&text, slices.Concat(waitTargets, targets))
+		r.printTargets(&text, slices.Concat(waitTargets, reviewTargets, targets))
 	}
 	fmt.Print(text.String())
 	check(os.MkdirAll("out", 0o755))

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -58,6 +59,8 @@ type editedCluster struct {
 	ns      string
 	ports   []int
 	version int // makes each edit differ from all earlier ones
+	// program is the binary that start runs, and empty for this version.
+	program string
 }
 
 func clusterWithCRDs(t testing.TB) *kubetest.Cluster {
@@ -105,8 +108,10 @@ func (e *editedCluster) secret() string {
 
 // start runs Chancery as the leader, and waits until it has written all statuses.
 func (e *editedCluster) start(t testing.TB) *gateway {
-	g := entrypoint(t, e.cluster.Config(), e.ports[0], "--namespace", e.ns, "--publish-addresses", "192.0.2.1",
+	g := newGateway(t, e.cluster.Config(), e.ports[0], "--namespace", e.ns, "--publish-addresses", "192.0.2.1",
 		"--webhook-address", fmt.Sprint("127.0.0.1:", e.ports[2]))
+	g.program = e.program
+	g.start()
 	g.ready()
 	g.awaitIdle()
 	_, routes := fetch(t, http.MethodGet, fmt.Sprintf("http://127.0.0.1:%d/config_dump?resource=dynamic_route_configs", g.admin))
@@ -201,6 +206,21 @@ func BenchmarkEditCost(b *testing.B) {
 	}
 }
 
+// BenchmarkAgainstPreviousRelease measures an edit and a webhook review with both versions in one cluster. Use -benchtime 30x.
+func BenchmarkAgainstPreviousRelease(b *testing.B) {
+	for _, routes := range []int{300, 3000} {
+		b.Run(fmt.Sprint("routes=", routes), func(b *testing.B) {
+			e := newEditedCluster(b, clusterWithCRDs(b), routeAPIs[0], "edits", routes)
+			for _, version := range [][2]string{{"previous", previousRelease(b)}, {"this", ""}} {
+				b.Run(version[0], func(b *testing.B) {
+					e.program = version[1]
+					e.measure(b, e.start(b), "route", "review")
+				})
+			}
+		})
+	}
+}
+
 // BenchmarkAddedRoutes measures the CPU time of the whole leader, without Envoy, for adding and then removing one route with its own
 // host. The 1,500 other routes have no Tenant, so each edit counts as the platform's. Use -benchtime 100x.
 func BenchmarkAddedRoutes(b *testing.B) {
@@ -221,8 +241,11 @@ func BenchmarkAddedRoutes(b *testing.B) {
 	b.ReportMetric(0, "ns/op") // most of it is waiting
 }
 
-func (e *editedCluster) measure(b *testing.B, g *gateway) {
+func (e *editedCluster) measure(b *testing.B, g *gateway, only ...string) {
 	for _, op := range e.operations(g) {
+		if only != nil && !slices.Contains(only, op.name) {
+			continue
+		}
 		b.Run(op.name, func(b *testing.B) {
 			run := op.prepare(b)
 			run() // fills the caches

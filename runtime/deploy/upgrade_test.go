@@ -26,7 +26,7 @@ import (
 )
 
 // previousRelease returns the binary of 0.16.0. .ci/previous-release puts its chart and CRDs next to it.
-func previousRelease(t *testing.T) string {
+func previousRelease(t testing.TB) string {
 	return kubetest.Program(t, "chancery", "chancery-d5bc93fa")
 }
 
