@@ -41,7 +41,7 @@ func newBoundCluster(t testing.TB) *boundCluster {
 	rules = append(rules, "{apiGroups: [apiextensions.k8s.io], resources: [customresourcedefinitions], verbs: [get, list, watch]}")
 	c.grant("objects", strings.Join(rules, ", "))
 	c.Apply(secretRole(name, "get, list, watch") + c.binding(name, name, name))
-	c.Apply(fmt.Sprintf(oneSecret, "tls", name, "Opaque", name))
+	c.Apply(fmt.Sprintf(oneSecret, "site", name, "Opaque", name))
 	c.Allows(name, "", "watch", "", "services")
 	c.Allows(name, name, "watch", "", "secrets")
 	return c
@@ -72,10 +72,10 @@ func (c *boundCluster) binding(namespace, role, user string) string {
 		"roleRef: {apiGroup: %[1]s, kind: ClusterRole, name: %[4]s}}\n", rbac, c.name, namespace, role, user)
 }
 
-// team creates a namespace whose Secret "tls" has the namespace's name as its certificate.
+// team creates a namespace whose Secret "site" has the namespace's name as its certificate.
 func (c *boundCluster) team(suffix string) string {
 	namespace := c.name + "-" + suffix
-	c.Apply("{apiVersion: v1, kind: Namespace, metadata: {name: " + namespace + "}}\n" + fmt.Sprintf(oneSecret, "tls", namespace, "Opaque", namespace))
+	c.Apply("{apiVersion: v1, kind: Namespace, metadata: {name: " + namespace + "}}\n" + fmt.Sprintf(oneSecret, "site", namespace, "Opaque", namespace))
 	return namespace
 }
 
@@ -94,7 +94,7 @@ func (c *boundCluster) options() kube.Options {
 
 // reachOf returns the certificate of a namespace's Secret, or why that is out of reach.
 func reachOf(s *snapshot.Snapshot, namespace string) string {
-	text := crt(s, namespace, "tls")
+	text := crt(s, namespace, "site")
 	if err := secretreach.Check(snapshot.NewView(s), namespace); err != nil {
 		text += "(" + err.Error() + ")"
 	}
@@ -135,7 +135,7 @@ func TestSecretsFollowTheBinding(t *testing.T) {
 	binding := c.binding(blog, c.name, c.name)
 	c.Apply(binding)
 	w.untilReach(blog, blog)
-	c.Apply(fmt.Sprintf(oneSecret, "tls", blog, "Opaque", "renewed"))
+	c.Apply(fmt.Sprintf(oneSecret, "site", blog, "Opaque", "renewed"))
 	w.untilReach(blog, "renewed")
 
 	t.Log("An edit of the binding revokes the access, and restores it.")
@@ -150,7 +150,7 @@ func TestSecretsFollowTheBinding(t *testing.T) {
 	w.untilReach(blog, unbound)
 	for _, s := range w.since(0) {
 		expectReach(t, s, map[string]string{shop: shop})
-		testenv.Equal(t, "own Secret", crt(s, c.name, "tls"), c.name)
+		testenv.Equal(t, "own Secret", crt(s, c.name, "site"), c.name)
 	}
 }
 
@@ -178,7 +178,7 @@ func TestRoleWithoutBindingsReadsOwnSecrets(t *testing.T) {
 	shop := c.boundTeam("shop")
 	w := start(t, c.options())
 	expectReach(t, w.first(), map[string]string{shop: unlisted})
-	testenv.Equal(t, "own Secret", crt(w.first(), c.name, "tls"), c.name)
+	testenv.Equal(t, "own Secret", crt(w.first(), c.name, "site"), c.name)
 	if slices.ContainsFunc(w.first().Findings(), func(d snapshot.Diagnostic) bool { return d.Object.Name == "" }) {
 		t.Errorf("a whole kind is reported: %v", w.first().Findings())
 	}
@@ -232,7 +232,7 @@ func BenchmarkBoundNamespaces(b *testing.B) {
 		defer cancel()
 		err = source.Run(ctx, func(s *snapshot.Snapshot) {
 			for _, team := range teams {
-				testenv.Equal(b, "certificate", crt(s, team, "tls"), team)
+				testenv.Equal(b, "certificate", crt(s, team, "site"), team)
 			}
 			used = max(used, usedMB()-before)
 			cancel()
