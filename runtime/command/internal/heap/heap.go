@@ -121,8 +121,8 @@ func (t *gcTuner) percent(live uint64) int {
 	if t.commands == 0 {
 		return min(max(int(100*serverHeadroom/live), minServerGCPercent), 100)
 	}
-	// A comparison keeps both of its sides. With the headroom of one, it would collect twice as much, twice as often.
-	headroom := gcHeadroom * max(t.sides, 1)
+	// Two sides make twice the garbage, and each collection marks twice the heap.
+	headroom := gcHeadroom * max(t.sides*t.sides, 1)
 	goal := max(live+headroom, t.expected, minHeapGoal)
 	return max(minGCPercent, int(100*(goal-live)/live))
 }
