@@ -178,7 +178,7 @@ func (h *Host) build(ctx context.Context, spec Spec, info *Info, binary []byte, 
 		h.releaseCode(code)
 		return nil, err
 	}
-	m.refs = 1
+	m.refs, m.responses = 1, h.config.Responses
 	m.stats.log = h.log.With("module", spec.Name)
 	return m, nil
 }

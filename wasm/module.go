@@ -40,7 +40,9 @@ type module struct {
 	stats    *stats
 	recorder *recorder
 	config   []byte
-	settings string // see Write.Settings
+	// responses is Config.Responses.
+	responses *Responses
+	settings  string // see Write.Settings
 	// manifest is that of the code, without the optional kinds that the grant lacks.
 	manifest *abi.Manifest
 	// predecessor is the digest of the version that this one has replaced, or "".
@@ -140,9 +142,15 @@ const (
 
 // exchange calls an exported function and parses its response. An instance is reused only after a call without any error.
 func (m *module) exchange(ctx context.Context, name string, input []byte, lookups *callLookups, use instanceUse) (*abi.Response, usage, error) {
+	response, _, spent, err := m.exchangeOutput(ctx, name, input, lookups, use)
+	return response, spent, err
+}
+
+// exchangeOutput is exchange, and also returns the response's text.
+func (m *module) exchangeOutput(ctx context.Context, name string, input []byte, lookups *callLookups, use instanceUse) (*abi.Response, []byte, usage, error) {
 	i, err := m.pool.lease(ctx, use != pooledInstance || m.spec.Fresh)
 	if err != nil {
-		return nil, usage{}, err
+		return nil, nil, usage{}, err
 	}
 	var response *abi.Response
 	b := budgetOf(m.limits)
@@ -153,7 +161,7 @@ func (m *module) exchange(ctx context.Context, name string, input []byte, lookup
 	}
 	m.collectOutput(i, err)
 	m.pool.release(i, err == nil && !m.spec.Fresh && use != throwawayInstance, spent)
-	return response, spent, err
+	return response, output, spent, err
 }
 
 // collectOutput passes on the output and the log lines of the instance's last call.
@@ -182,6 +190,9 @@ func (m *module) respond(ctx context.Context, phase abi.Phase, unit *Unit, items
 	input, err := m.request(phase, unit, items)
 	if input == nil || err != nil {
 		return nil, usage{}, err
+	}
+	if isShareable := use == pooledInstance && !m.looksUp(phase) && m.spec.OnCall == nil; isShareable && m.responses != nil {
+		return m.sharedTranslation(ctx, input)
 	}
 	return m.exchange(ctx, exportTranslate, input, m.lookupsFor(phase, unit, input), use)
 }

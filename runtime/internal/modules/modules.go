@@ -55,6 +55,8 @@ type Options struct {
 	HoldsOnlyWidening bool
 	// Compare, if set, describes how an accepted replacement of a live version widens access, and finds the routes that it stops.
 	Compare func(context.Context, Change) Comparison
+	// Responses, if set, is shared with the other side of a comparison.
+	Responses *wasm.Responses
 }
 
 // Modules implements translators.Extender with a wasm.Host. Only one compiler may use it at a time.
@@ -126,7 +128,7 @@ func New(o Options) (*Modules, error) {
 	host, err := wasm.NewHost(wasm.Config{
 		Logger: o.Log, Trust: o.Trust, CacheDir: o.CacheDir, Poll: o.Poll, Validate: m.validateItems, SampleFor: m.sample,
 		Durable: o.Durable, Review: m.review, ShareLive: o.Review != nil && !o.HoldsOnlyWidening,
-		Rego:    compileRego,
+		Rego: compileRego, Responses: o.Responses,
 		Changed: func() { m.stale.Store(true); m.wake() },
 	})
 	if err != nil {

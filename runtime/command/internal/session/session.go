@@ -12,6 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/modules"
+	"github.com/chancery-gateway/chancery/wasm"
 )
 
 // Session holds the input flags of one command, and the policies and Wasm modules that it has loaded.
@@ -28,6 +29,8 @@ type Session struct {
 
 	// Static is static.json of the last evaluation, if it was built for Envoy.
 	Static []byte
+	// responses is set if the command compares revisions.
+	responses *wasm.Responses
 
 	// activePolicies returns the operator's policies; nil for none.
 	activePolicies func() *policies.Supply
