@@ -108,7 +108,8 @@ func replacementOf(host string, before *port, ports map[portID]*port) (r replace
 		}
 		// A host that was never named loses nothing. Nor does one that leaves a wider certificate for its own.
 		getsOwn := p.serverNameFor(host) == host && before.serverNameFor(host) != host
-		if before.lacks(before.chainFor(host), host) || getsOwn && !p.lacks(chain, host) {
+		movesToOwn := getsOwn && !p.lacks(chain, host)
+		if before.lacks(before.chainFor(host), host) || movesToOwn {
 			return r, false
 		}
 		r.to = cmp.Or(cmp.Or(presented[0].Sources...), snapshot.Ref{Name: presented[0].Name})
