@@ -69,10 +69,33 @@ func writeRepository(root string, count int) {
 		}
 		writeFile(file(i), text)
 	}
-	writeOrdinaryRules(root+"/rules", root+"-conftest", "HTTPRoute, Ingress")
+	writeReviewRules(root + "/rules")
 	writeFile(root+"/modules/ingress-nginx.wasm", string(must(os.ReadFile(filepath.Join(*modules, "ingress-nginx.wasm")))))
 	writeFile(root+"/chancery.yaml", "adopt-ingress-classes: [nginx]\nmodules: modules\npolicies: rules\ndefault-listeners: true\n")
 	const commit = `cd "$0" && git init -q && git add . && git -c user.name=bench -c user.email=bench@example.com commit -qm base && git clone -q . "$0-base"`
 	execute([]string{"sh", "-c", commit, root})
 	writeFile(file(4), strings.Replace(routes.HostRoutes(4, 2), `"/p`, `"/moved/p`, 1))
+}
+
+// writeReviewRules writes five rules about objects and five about routes. None denies anything.
+func writeReviewRules(dir string) {
+	write := func(header, point string, conditions ...string) {
+		for i, condition := range conditions {
+			name := fmt.Sprint(point, i)
+			rule := fmt.Sprintf("%spackage chancery.%s.%s\n\ndeny contains \"it breaks the rule\" if {%s}\n", header, point, name, condition)
+			writeFile(filepath.Join(dir, name+".rego"), rule)
+		}
+	}
+	write("# METADATA\n# custom:\n#   match: {kinds: [HTTPRoute, Ingress]}\n", "admission",
+		`input.object.metadata.labels.retired`,
+		`some key, _ in input.object.metadata.annotations; endswith(key, "-snippet")`,
+		`count(input.object.metadata.name) > 50`,
+		`count(input.object.spec.rules) > 12`,
+		`input.object.metadata.namespace == "kube-system"`)
+	write("", "route",
+		`some host in input.route.hosts; startswith(host, "*")`,
+		`some host in input.route.hosts; not endswith(host, ".example.com")`,
+		`some path in ["/admin", "/metrics", "/debug"]; startswith(input.route.match.path, path)`,
+		`contains(input.route.match.path, "/internal")`,
+		`count(input.route.backends) > 4`)
 }

@@ -35,7 +35,7 @@ func (r *results) measureWaits() {
 	mappings, fewerMappings := writeInput(path("10000.yaml"), 10_000), writeInput(path("2000.yaml"), 2000)
 	routes, fewRoutes := writeHTTPRoutes(path("routes.yaml"), 10_000), writeHTTPRoutes(path("few.yaml"), 20)
 	rules, conftestRules := path("rules"), path("conftest")
-	writeOrdinaryRules(rules, conftestRules, "Mapping")
+	writeOrdinaryRules(rules, conftestRules)
 	ingresses := []string{writeNginxIngresses(path("ingresses.yaml"), 2000), "--adopt-ingress-classes", "nginx"}
 	withModule := slices.Concat(ingresses, []string{"--modules", *modules})
 	chancery := func(command string, args ...string) []string {
@@ -144,11 +144,11 @@ var ordinaryRules = []string{
 }
 
 // writeOrdinaryRules writes the same rules for Chancery and for conftest. Each message names its object.
-func writeOrdinaryRules(dir, conftestDir, kinds string) {
+func writeOrdinaryRules(dir, conftestDir string) {
 	for i, condition := range ordinaryRules {
 		const head = `deny contains sprintf("%s breaks the rule", [$.metadata.name]) if `
 		name := fmt.Sprint("rule", i)
-		ours := "# METADATA\n# custom:\n#   match: {kinds: [" + kinds + "]}\npackage chancery.admission." + name + "\n\n" + head + "{" + condition + "}\n"
+		ours := "# METADATA\n# custom:\n#   match: {kinds: [Mapping]}\npackage chancery.admission." + name + "\n\n" + head + "{" + condition + "}\n"
 		theirs := "package main\n\n" + head + "{" + condition + "}\n"
 		writeFile(filepath.Join(dir, name+".rego"), strings.ReplaceAll(ours, "$", "input.object"))
 		writeFile(filepath.Join(conftestDir, name+".rego"), strings.ReplaceAll(theirs, "$", "input"))
