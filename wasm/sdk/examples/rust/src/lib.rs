@@ -63,31 +63,31 @@ fn find(kind: &str, namespace: &str, name: &str) -> Option<Value> {
 }
 
 #[used]
-#[link_section = "chancery.manifest"]
+#[unsafe(link_section = "chancery.manifest")]
 static MANIFEST: [u8; include_bytes!("../manifest.json").len()] = *include_bytes!("../manifest.json");
 
 #[link(wasm_import_module = "chancery")]
-extern "C" {
+unsafe extern "C" {
     fn fail(address: *const u8, length: usize);
     fn lookup(query: *const u8, length: usize, buffer: *mut u8, capacity: usize) -> usize;
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 extern "C" fn abi_version() -> u32 {
     1 << 16 | 1
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 extern "C" fn alloc(size: usize) -> *mut u8 {
     Box::into_raw(vec![0u8; size].into_boxed_slice()).cast()
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 unsafe extern "C" fn free(address: *mut u8, size: usize) {
-    drop(Box::from_raw(std::ptr::slice_from_raw_parts_mut(address, size)));
+    drop(unsafe { Box::from_raw(std::ptr::slice_from_raw_parts_mut(address, size)) });
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 extern "C" fn configure(_: *const u8, _: usize) -> u64 {
     // Without the hook, a panic is a trap with neither message nor location.
     std::panic::set_hook(Box::new(|info| {
@@ -97,9 +97,9 @@ extern "C" fn configure(_: *const u8, _: usize) -> u64 {
     0
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 unsafe extern "C" fn translate(address: *const u8, size: usize) -> u64 {
-    let request = serde_json::from_slice(std::slice::from_raw_parts(address, size)).expect("the request is not JSON");
+    let request = serde_json::from_slice(unsafe { std::slice::from_raw_parts(address, size) }).expect("the request is not JSON");
     let bytes = Box::leak(respond(&request).to_string().into_bytes().into_boxed_slice());
     (bytes.as_ptr() as u64) << 32 | bytes.len() as u64
 }
