@@ -22,10 +22,6 @@ updates:
 
   - package-ecosystem: pip
     directory: /.ci/site
-    ignore:
-      # requirements.txt has the reason.
-      - dependency-name: pymdown-extensions
-        versions: [">=13"]
     schedule:
       interval: monthly
     groups:
