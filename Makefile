@@ -22,8 +22,6 @@ VERSION := 0.17.0-dev
 # Each version needs the hashes of its wheels in .ci/envoy.
 ENVOY_VERSION := 1.40.2
 OLDEST_ENVOY_VERSION := 1.36.4
-# go.mod names the oldest supported Go.
-NEWEST_GO := go1.27.3
 CRANE_VERSION := v0.22.1
 IMAGE ?= chancery:$(VERSION)
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
@@ -70,12 +68,12 @@ BUILDS := bin/chancery modules servers module-test out/chancery out/machine-code
 $(BUILDS): export GOGC ?= 800
 $(BUILDS): export GOMEMLIMIT ?= 768MiB
 # Most quick tests have a heap of a few megabytes. The limit is for the others.
-test test-newest-go mutation-test: export GOGC ?= 800
-test test-newest-go mutation-test: export GOMEMLIMIT ?= 1500MiB
+test mutation-test: export GOGC ?= 800
+test mutation-test: export GOMEMLIMIT ?= 1500MiB
 # go.mod has the version of wazero, whose compiled code is kept there. Inside the tree, its changes would invalidate cached test results.
-test test-newest-go mutation-test test-integration race soak: export WASMTEST_DIR := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/chancery/wasmtest/$(firstword $(shell grep wazero go.mod | cksum))
+test mutation-test test-integration race soak: export WASMTEST_DIR := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/chancery/wasmtest/$(firstword $(shell grep wazero go.mod | cksum))
 
-.PHONY: help run test test-changed test-newest-go mutation-test test-integration conformance dist race fuzz soak bench sizing generate docs build bin/chancery modules image image-test out/chancery out/machine-code envoy servers clean
+.PHONY: help run test test-changed mutation-test test-integration conformance dist race fuzz soak bench sizing generate docs build bin/chancery modules image image-test out/chancery out/machine-code envoy servers clean
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /  make \1\t/' | expand -t 26
@@ -89,21 +87,12 @@ test: envoy ## run the quick tests, which need no server but Envoy
 test-changed: ## run the quick tests of the packages that differ from BASE (default: the upstream branch), their parents, and the golden cases
 	@packages=$$(.ci/changed-packages $(BASE)) && $(MAKE) --no-print-directory test PACKAGES="$$packages"
 
-# A new Go changes what Wasm modules import. The other packages would add a second build of all dependencies.
-test-newest-go: export GOTOOLCHAIN := $(NEWEST_GO)
-test-newest-go: LINT_PACKAGES := ./wasm/...
-test-newest-go: SKIP_RACED := false
-test-newest-go: envoy modules ## build the Wasm modules and run the quick tests of wasm with NEWEST_GO, which Go downloads
-	@export SKIP_INTEGRATION=1; $(call suite,quick,-short)
-
 mutation-test: envoy ## remove clauses from a sample of the conditions in PACKAGES, and report those that test-changed would miss
 	@$(prefer_downloaded_envoy); GO="$(GO)" $(GO) run ./.ci/mutate $(MUTATION_FLAGS) $(PACKAGES)
 
 test-integration: envoy servers ## run the other tests: API server, Helm, Consul, Chromium and long runs
 	@$(call suite,integration)
 
-# The suite needs a newer Go than Chancery does.
-conformance: export GOTOOLCHAIN := $(NEWEST_GO)
 conformance: ## run the official Gateway API suite against the current kubeconfig, with its report in out/conformance
 	@GO="$(GO)" .ci/conformance/run out/conformance -gateway-class '$(GATEWAY_CLASS)' -version $(VERSION) \
 		-usable-address '$(USABLE_ADDRESS)' -unusable-address '$(UNUSABLE_ADDRESS)' $(CONFORMANCE_FLAGS)
@@ -171,11 +160,9 @@ out/machine-code: modules
 	$(GO) run ./.ci/machinecode >$@.ldflags
 
 dist: out/machine-code ## build CLI archives for PLATFORMS, JSON Schemas, the chart package and checksums into out/dist
-	@GO="$(GO)" .ci/check-go
 	GO="$(GO)" .ci/dist $(VERSION) $(PLATFORMS)
 
 image: out/chancery modules $(if $(ENVOY_IMAGE),,$(ENVOY)) $(CRANE) ## build IMAGE from BASE_IMAGE and ENVOY_IMAGE into out/chancery-image.tar, or push it with PUSH=1
-	@GO="$(GO)" .ci/check-go
 	.ci/image $(CRANE) out/chancery $(VERSION) $(if $(ENVOY_IMAGE),docker://$(ENVOY_IMAGE),$(ENVOY_BINARY)) $(BASE_IMAGE) $(IMAGE) $(if $(filter 1,$(PUSH)),,out/chancery-image.tar)
 
 image-test: out/chancery modules envoy $(CRANE) ## build an image on a local base and serve a request from it (needs root)
@@ -198,6 +185,7 @@ servers: ## build the kube-apiserver, etcd, Helm, Consul and oauth2-proxy that t
 	@.ci/helmfile
 	@GO="$(GO)" .ci/flux/build
 	@GO="$(GO)" .ci/previous-release
+	@cd "$${TMPDIR:-/tmp}" && $(GO) mod download sigs.k8s.io/gateway-api@v1.6.3
 
 clean: ## remove the build output, but keep downloads
 	rm -rf bin out

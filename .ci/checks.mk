@@ -1,11 +1,9 @@
 # The static checks and the release. The Makefile includes this file after its variables.
 STATICCHECK_VERSION := v0.8.2
-GOVULNCHECK_VERSION := v1.8.0
-DEADCODE_VERSION := v0.53.0
-GOLANGCI_LINT_VERSION := 2.12.2
+GOVULNCHECK_VERSION := v1.11.0
+DEADCODE_VERSION := v0.54.0
+GOLANGCI_LINT_VERSION := 2.16.0
 ACTIONLINT_VERSION := 1.7.12
-# The linters above cannot read the compiled packages of a newer Go.
-LINT_GO := go1.26
 # The commit of the last release. The Go API must stay compatible with it, and golangci-lint reports only the lines that changed since.
 LAST_RELEASE := d5bc93fa
 VULN_DB ?= https://vuln.go.dev
@@ -20,12 +18,12 @@ ACTIONLINT := $(CACHE)/bin/actionlint-$(ACTIONLINT_VERSION)
 TOOLS := $(addprefix ./,$(dir $(wildcard .ci/*/main.go)))
 LINT_PACKAGES := $(PACKAGES) $(if $(filter ./...,$(PACKAGES)),$(TOOLS))
 
-.PHONY: lint lint-go deadcode apidiff module-test govulncheck publish
+.PHONY: lint deadcode apidiff module-test govulncheck publish
 
 # The compiler and the linters spend much of their time on garbage collection by default.
 lint deadcode apidiff: export GOGC ?= 300
 
-lint: lint-go $(STATICCHECK) $(GOLANGCI_LINT) $(ACTIONLINT) ## gofmt, actionlint, go vet, staticcheck, golangci-lint on new code, and the rules of runtime/layout_test.go
+lint: $(STATICCHECK) $(GOLANGCI_LINT) $(ACTIONLINT) ## gofmt, actionlint, go vet, staticcheck, golangci-lint on new code, and the rules of runtime/layout_test.go
 	@git cat-file -e $(LAST_RELEASE) || { echo "commit $(LAST_RELEASE) is not in this clone; run git fetch --unshallow" >&2; exit 1; }
 	@unformatted=$$(gofmt -l main.go runtime snapshot translators xds policies wasm .ci); \
 	  if [ -n "$$unformatted" ]; then echo "not formatted by gofmt: $$unformatted"; exit 1; fi
@@ -34,10 +32,6 @@ lint: lint-go $(STATICCHECK) $(GOLANGCI_LINT) $(ACTIONLINT) ## gofmt, actionlint
 	$(STATICCHECK) $(LINT_PACKAGES)
 	$(GOLANGCI_LINT) run --config .github/golangci.yml --new-from-rev $(LAST_RELEASE) $(LINT_PACKAGES)
 	$(GO) test -count=1 -run 'TestLayout' ./runtime
-
-lint-go:
-	@version=$$($(GO) env GOVERSION); [[ $$version == $(LINT_GO)* ]] || \
-	  { echo "make lint needs $(LINT_GO), but this is $$version; run GOTOOLCHAIN=$(LINT_GO).12 make lint" >&2; exit 1; }
 
 deadcode: $(DEADCODE) ## report the functions that no program can reach
 	@.ci/deadcode $(DEADCODE)

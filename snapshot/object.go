@@ -29,9 +29,9 @@ type Object struct {
 	// Emissary's kinds, a pointer to a struct of this package (*Service, *Secret, *EndpointSlice ...) for Kubernetes'
 	// own, nil for kinds that Chancery does not know. It is read-only.
 	Spec any
-	// Undecoded has the JSON text of the fields in Raw that Spec cannot hold, by their paths. These are the route fields of a later
-	// Gateway API version, and the unknown fields of a Gateway or ListenerSet that could restrict access. A misspelled "filters"
-	// with a guard has its name under the correct path.
+	// Undecoded has the JSON text of the fields in Raw that Spec cannot hold, by their paths. These are the route fields of an earlier
+	// Gateway API version, and the unknown or unsupported fields of a Gateway or ListenerSet that could restrict access. A misspelled
+	// "filters" with a guard has its name under the correct path.
 	Undecoded map[string]string
 	// Raw is the whole object as JSON in its current (converted) version: what policies and modules are given.
 	// It is nil for Secrets, whose content is never copied.

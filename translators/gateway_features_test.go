@@ -15,7 +15,7 @@ import (
 // featureSample uses a feature, and names the part of the IR that shows its effect.
 type featureSample struct{ input, effect string }
 
-// samplesOf17 has the features that Gateway API 1.7 adds. The Go module and the conformance suite of 1.6 do not know them.
+// samplesOf17 has the features that Gateway API 1.7 adds.
 func samplesOf17() map[string]featureSample {
 	route := func(kind, rule string) string {
 		return gatewayWith(httpListener, "") + routeOf(kind, "r", "rules: [{"+rule+"}]")
@@ -58,7 +58,8 @@ func TestDeclaredGatewayFeatures(t *testing.T) {
 	var want []string
 	for f := range features.AllFeatures {
 		isMesh := features.MeshCoreFeatures.Has(f) || features.MeshExtendedFeatures.Has(f)
-		if !isMesh && f.Name != features.SupportGatewayInfrastructure {
+		_, hasSample := samplesOf17()[string(f.Name)]
+		if !isMesh && !hasSample && f.Name != features.SupportGatewayInfrastructure {
 			want = append(want, string(f.Name))
 		}
 	}

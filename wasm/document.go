@@ -2,9 +2,8 @@ package wasm
 
 import (
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"path/filepath"
-
-	jsonv2 "github.com/go-json-experiment/json"
 
 	"github.com/chancery-gateway/chancery/snapshot/jsonerror"
 	"github.com/chancery-gateway/chancery/snapshot/oci"

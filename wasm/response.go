@@ -1,10 +1,9 @@
 package wasm
 
 import (
+	"encoding/json/v2"
 	"fmt"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/chancery-gateway/chancery/snapshot/jsonerror"
 	"github.com/chancery-gateway/chancery/wasm/abi"

@@ -35,7 +35,7 @@ func editedAPI(t *testing.T, replacements ...string) *apidiff.Module {
 	edit := strings.NewReplacer(replacements...).Replace
 	dir := t.TempDir()
 	err := os.CopyFS(dir, fstest.MapFS{
-		"go.mod":                         {Data: []byte("module example.com/m\ngo 1.26\n")},
+		"go.mod":                         {Data: []byte("module example.com/m\ngo 1.27\n")},
 		edit("runtime/report/report.go"): {Data: []byte(edit(reportSource))},
 		edit("old/model/model.go"):       {Data: []byte(edit(modelSource))},
 		"wasm/abi/abi.go":                {Data: []byte("package abi")},

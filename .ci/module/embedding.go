@@ -22,7 +22,7 @@ func (r release) buildEmbeddingProgram() (binary string, err error) {
 		return "", err
 	}
 	dir := filepath.Join(r.work, "embedding")
-	goMod := fmt.Appendf(nil, "module example.com/embedding\n\ngo 1.26.0\n\nrequire %s %s\n\nreplace %[1]s => %[3]q\n", r.Path, r.Version.Version, tree)
+	goMod := fmt.Appendf(nil, "module example.com/embedding\n\ngo 1.27.0\n\nrequire %s %s\n\nreplace %[1]s => %[3]q\n", r.Path, r.Version.Version, tree)
 	if err := writeFiles(dir, map[string][]byte{"main.go": source, "go.mod": goMod, "go.sum": sums}); err != nil {
 		return "", err
 	}

@@ -114,7 +114,7 @@ func (r release) buildOutsideModule() error {
 		return err
 	}
 	dir := filepath.Join(r.work, "outside")
-	goMod := fmt.Appendf(nil, "module example.com/outside\n\ngo 1.26.0\n\nrequire %s %s\n", r.Path, r.Version.Version)
+	goMod := fmt.Appendf(nil, "module example.com/outside\n\ngo 1.27.0\n\nrequire %s %s\n", r.Path, r.Version.Version)
 	if err := writeFiles(dir, map[string][]byte{"main.go": source, "go.mod": goMod}); err != nil {
 		return err
 	}

@@ -20,7 +20,7 @@ jobs:
       matrix:
         include:
           - {name: static, stages: lint deadcode apidiff module}
-          - {name: quick, stages: test fuzz newest-go image}
+          - {name: quick, stages: test fuzz image}
           - {name: race, stages: race, servers: true}
           # These two divide the packages by one pattern, so each package is in exactly one.
           - {name: cluster, stages: integration, servers: true, select: grep -E}
@@ -38,7 +38,7 @@ jobs:
         id: go
         with:
           # go-version-file would select the release in go.mod, without its security fixes.
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
           # Its key would be the same for all jobs, although they compile different code.
           cache: false
@@ -77,6 +77,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
       - run: make govulncheck

@@ -2,12 +2,12 @@
 package api
 
 import (
+	"encoding/json/jsontext"
 	"path"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/go-json-experiment/json/jsontext"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"

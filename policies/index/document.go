@@ -2,10 +2,10 @@ package index
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"hash/maphash"
 	"sync"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/open-policy-agent/opa/v1/ast"
 )
 

@@ -2,11 +2,11 @@ package index
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"hash/maphash"
 	"sync"
 	"sync/atomic"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/open-policy-agent/opa/v1/ast"
 )
 

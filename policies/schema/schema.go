@@ -4,6 +4,7 @@ package schema
 
 import (
 	"encoding"
+	"encoding/json/jsontext"
 	"fmt"
 	"maps"
 	"reflect"
@@ -11,7 +12,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/go-json-experiment/json/jsontext"
 	networking "k8s.io/api/networking/v1"
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 

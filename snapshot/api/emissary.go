@@ -2,10 +2,9 @@ package api
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"fmt"
 	"reflect"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/chancery-gateway/chancery/snapshot/api/internal/jsonobject"
 	v2 "github.com/chancery-gateway/chancery/snapshot/api/v2"

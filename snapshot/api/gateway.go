@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/internal/jsonobject"
@@ -37,6 +37,7 @@ func decodeSpec[T any](r *reader) any {
 	if !ok {
 		return nil
 	}
+	r.keepUnsupportedGuards(spec)
 	r.body = jsonobject.Object{{Name: "spec", Value: text}}
 	return spec
 }

@@ -2,11 +2,10 @@ package api_test
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
 	"reflect"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"

@@ -2,6 +2,8 @@ package api
 
 import (
 	"encoding"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"fmt"
 	"maps"
 	"reflect"
@@ -9,9 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/agnivade/levenshtein"
 
@@ -54,7 +53,7 @@ func (r *reader) decodeAs(v jsontext.Value, path string, into any, warnUnknown b
 	}
 	r.edited = true
 	target.SetZero()
-	if err := json.Unmarshal(clean, into, lax, saturating); err != nil {
+	if err := json.Unmarshal(clean, into, lax); err != nil {
 		message := "cannot be read"
 		if !r.secret {
 			message += ": " + err.Error()
@@ -137,7 +136,8 @@ func (i *inspector) object(v jsontext.Value, t reflect.Type, path string) jsonte
 	for _, m := range o {
 		at := fieldpath.Member(path, m.Name)
 		switch f, isKnown := fields[m.Name]; {
-		case isLaterField(t, m):
+		case removedField(t, m.Name) != nil:
+			m.Value = i.value(m.Value, removedField(t, m.Name), at)
 			i.keepUndecoded(at, m.Value)
 			kept = append(kept, m)
 		case isKnown:

@@ -1,42 +1,70 @@
 package api
 
 import (
+	"encoding/json/jsontext"
+	"encoding/json/v2"
+	"fmt"
 	"maps"
-	"math"
 	"reflect"
 	"regexp"
 	"slices"
-	"strconv"
 
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 	gateway "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api/internal/fieldpath"
 	"github.com/chancery-gateway/chancery/snapshot/api/internal/jsonobject"
 )
 
-// This file selects the fields for Object.Undecoded. The Go types are those of Gateway API 1.6, because the module of 1.7 needs
-// Go 1.27.
+// This file selects the fields for Object.Undecoded.
 
-// isLaterField reports whether a member of the type is valid only from Gateway API 1.7 on, and the front end applies it.
-func isLaterField(t reflect.Type, m jsonobject.Member) bool {
-	switch t {
-	case reflect.TypeFor[gateway.SessionPersistence]():
-		return m.Name == "cookie" || m.Name == "header"
-	case reflect.TypeFor[gateway.ForwardBodyConfig]():
-		size, err := strconv.ParseInt(string(m.Value), 10, 32)
-		return m.Name == "maxSize" && err == nil && size > math.MaxUint16
+// removedField returns the type of a field that Gateway API 1.7 has removed from t, or nil. Clusters with the CRDs of 1.6 still
+// have it, and the front end applies it.
+func removedField(t reflect.Type, name string) reflect.Type {
+	if t != reflect.TypeFor[gateway.SessionPersistence]() {
+		return nil
 	}
-	return false
+	type cookieConfig struct {
+		LifetimeType *string `json:"lifetimeType"`
+	}
+	switch name {
+	case "sessionName":
+		return reflect.TypeFor[string]()
+	case "cookieConfig":
+		return reflect.TypeFor[cookieConfig]()
+	}
+	return nil
 }
 
-// saturating decodes a forwardBody.maxSize above 16 bits as the largest value. The inspector has rejected all other invalid values.
-var saturating = json.WithUnmarshalers(json.UnmarshalFunc(func(text []byte, size *uint16) error {
-	n, _ := strconv.ParseUint(string(text), 10, 16)
-	*size = uint16(n)
-	return nil
-}))
+// keepUnsupportedGuards treats the fields that restrict access, and that the front end does not apply, like unknown ones.
+func (r *reader) keepUnsupportedGuards(spec any) {
+	keep := func(list string, index int, name string, value any) {
+		text, _ := json.Marshal(value) // It was decoded from JSON.
+		path := fieldpath.Member(fieldpath.Item(list, index), name)
+		r.keepUndecoded(path, text)
+		r.warn(codeUnknownField, path, fmt.Sprintf("the field %q is not supported", name), "remove it")
+	}
+	keepFilters := func(index int, filters *gateway.ListenerFilters) {
+		if filters != nil && len(filters.Requests) > 0 {
+			keep("spec.listeners", index, "filters", filters)
+		}
+	}
+	switch spec := spec.(type) {
+	case *gateway.GatewaySpec:
+		for i, address := range spec.Addresses {
+			if address.Routability != gateway.GatewayAddressRoutabilityDefault {
+				keep("spec.addresses", i, "routability", address.Routability)
+			}
+		}
+		for i, listener := range spec.Listeners {
+			keepFilters(i, listener.Filters)
+		}
+	case *gateway.ListenerSetSpec:
+		for i, listener := range spec.Listeners {
+			keepFilters(i, listener.Filters)
+		}
+	}
+}
 
 // mayGuardListeners reports whether an unknown member could restrict access to a Gateway or ListenerSet.
 func (r *reader) mayGuardListeners(m jsonobject.Member) bool {

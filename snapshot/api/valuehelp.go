@@ -1,11 +1,10 @@
 package api
 
 import (
+	"encoding/json/jsontext"
 	"regexp"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/chancery-gateway/chancery/snapshot/api/internal/jsonobject"
 )

@@ -1,10 +1,9 @@
 package api
 
 import (
+	"encoding/json/jsontext"
 	"strconv"
 	"testing"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 func TestHelpForAStringInPlaceOfAList(t *testing.T) {

@@ -2,11 +2,10 @@ package jsonerror
 
 import (
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"fmt"
 	"io"
 	"testing"
-
-	jsonv2 "github.com/go-json-experiment/json"
 )
 
 func TestExplain(t *testing.T) {

@@ -1,13 +1,12 @@
 package manifest
 
 import (
+	"encoding/json/jsontext"
 	"math"
 	"regexp"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // scalarKind is the type that a plain scalar resolves to.

@@ -31,7 +31,7 @@ runs:
     - if: ${{ inputs.archive-url == '' }}
       uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
       with:
-        go-version: 1.26.x
+        go-version: 1.27.x
         # Its key would come from the reviewed repository's files.
         cache: false
     - name: Keep downloaded charts and compiled Wasm modules

@@ -1,9 +1,8 @@
 package effective
 
 import (
+	"encoding/json/v2"
 	"fmt"
-
-	"github.com/go-json-experiment/json"
 )
 
 // Places returns an opaque key for each combination of the input's parents, hosts and match. The keys do not depend on the

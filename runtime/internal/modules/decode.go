@@ -4,11 +4,10 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"fmt"
 	"slices"
 	"strings"
-
-	jsonv2 "github.com/go-json-experiment/json"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/modules/wasmroutes"
 	"github.com/chancery-gateway/chancery/snapshot"

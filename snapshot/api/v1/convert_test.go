@@ -1,9 +1,8 @@
 package v1_test
 
 import (
+	"encoding/json/jsontext"
 	"testing"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	v1 "github.com/chancery-gateway/chancery/snapshot/api/v1"
 )

@@ -1,9 +1,9 @@
 package v2_test
 
 import (
+	"encoding/json/jsontext"
 	"testing"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/chancery-gateway/chancery/snapshot/api/internal/jsonobject"

@@ -1,10 +1,9 @@
 package v2
 
 import (
+	"encoding/json/jsontext"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/chancery-gateway/chancery/snapshot/api/internal/fieldpath"
 	"github.com/chancery-gateway/chancery/snapshot/api/internal/jsonobject"

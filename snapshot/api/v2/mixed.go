@@ -2,9 +2,8 @@ package v2
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"slices"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/chancery-gateway/chancery/snapshot/api/internal/jsonobject"
 )

@@ -1,9 +1,8 @@
 package v2
 
 import (
+	"encoding/json/jsontext"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/chancery-gateway/chancery/snapshot/api/internal/jsonobject"
 )

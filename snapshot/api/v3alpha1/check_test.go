@@ -1,10 +1,10 @@
 package v3alpha1_test
 
 import (
+	"encoding/json/v2"
 	"strings"
 	"testing"
 
-	"github.com/go-json-experiment/json"
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/chancery-gateway/chancery/snapshot"

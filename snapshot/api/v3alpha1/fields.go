@@ -1,11 +1,10 @@
 package v3alpha1
 
 import (
+	"encoding/json/jsontext"
 	"math"
 	"slices"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // AmbassadorID lists the installations that an object is for. Empty means ["default"]. "_automatic_" matches every

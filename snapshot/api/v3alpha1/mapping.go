@@ -1,6 +1,6 @@
 package v3alpha1
 
-import "github.com/go-json-experiment/json/jsontext"
+import "encoding/json/jsontext"
 
 // MappingSpec routes matching HTTP or gRPC requests to a service.
 // ---

@@ -3,9 +3,8 @@ package jsonscan
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"sync"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Decoder reads one text. The values that it returns are parts of that text.

@@ -2,14 +2,13 @@ package files
 
 import (
 	"bytes"
+	"encoding/json/v2"
 	"hash/maphash"
 	"io"
 	"os"
 	"runtime"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"

@@ -3,14 +3,13 @@ package files
 import (
 	"bytes"
 	"cmp"
+	"encoding/json/v2"
 	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/abbreviate"

@@ -2,9 +2,9 @@ package kube
 
 import (
 	"context"
+	"encoding/json/v2"
 	"net/netip"
 
-	"github.com/go-json-experiment/json"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/chancery-gateway/chancery/snapshot"

@@ -1,11 +1,11 @@
 package kube
 
 import (
+	"encoding/json/v2"
 	"iter"
 	"maps"
 	"strings"
 
-	"github.com/go-json-experiment/json"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"

@@ -56,7 +56,8 @@ func (t *translation) externalAuth(gateway *snapshot.Object, path string, from g
 	}
 	if body := from.ForwardBody; body != nil && body.MaxSize > 0 {
 		auth.Body = &ir.ExtAuthzBody{MaxBytes: uint32(body.MaxSize)}
-		t.decodeLaterField(path+".forwardBody.maxSize", &auth.Body.MaxBytes, e)
+	} else if body != nil && body.MaxSize < 0 {
+		t.rejectValue(e, codeValue, path+".forwardBody.maxSize", "the size is negative", "use a number of bytes, or 0 to forward no body")
 	}
 	auth.Service.Cluster = t.backend(gateway, path+".backendRef", ref, proto)
 	if auth.Service.Cluster == "" {
@@ -119,14 +120,14 @@ func (t *translation) checkAuthResponseHeaders(path string, names []string, e *f
 	}
 }
 
-// decodeLaterField decodes a field of Gateway API 1.7 that the Go types cannot hold. If it is absent, into stays unchanged.
-func (t *translation) decodeLaterField(path string, into any, e *filterEffect) {
+// decodeRemovedField decodes a field of Gateway API 1.6 that the Go types cannot hold. If it is absent, into stays unchanged.
+func (t *translation) decodeRemovedField(path string, into any, e *filterEffect) {
 	text, isSet := t.object.Undecoded[path]
 	if !isSet {
 		return
 	}
 	if err := json.Unmarshal([]byte(text), into); err != nil {
-		t.rejectValue(e, codeValue, path, "a value has the wrong type", "see the reference of Gateway API 1.7")
+		t.rejectValue(e, codeValue, path, "a value has the wrong type", "see the reference of Gateway API 1.6")
 	}
 }
 
@@ -136,25 +137,28 @@ func (t *translation) sessionPersistence(r *rule, from *gw.SessionPersistence) {
 		return
 	}
 	path, e := r.path+".sessionPersistence", r.effect
-	// Gateway API 1.7 replaces sessionName and cookieConfig with cookie and header.
-	var later struct {
-		Name, Path   string
-		LifetimeType *gw.CookieLifetimeType
-	}
 	kind := value(from.Type, gw.CookieBasedSessionPersistence)
-	laterPath := path + "." + strings.ToLower(string(kind))
-	t.decodeLaterField(laterPath, &later, e)
-	lifetime := cmp.Or(later.LifetimeType, value(from.CookieConfig, gw.CookieConfig{}).LifetimeType)
-	isInvalidInCookie := func(c rune) bool { return c <= ' ' || c > '~' || c == ';' }
-	if strings.ContainsFunc(later.Path, isInvalidInCookie) {
-		t.rejectValue(e, codeValue, laterPath+".path", fmt.Sprintf("%q is not a valid cookie path", later.Path), "use a path such as /shop")
-	}
-
 	// Rules must not share a session unless they name it.
-	name := value(from.SessionName, fmt.Sprintf("session-%08x", crc32.ChecksumIEEE([]byte(t.object.Ref.String()+r.path))))
-	namePath := path + ".sessionName"
-	if later.Name != "" {
-		name, namePath = later.Name, laterPath+".name"
+	name, namePath := fmt.Sprintf("session-%08x", crc32.ChecksumIEEE([]byte(t.object.Ref.String()+r.path))), path+".sessionName"
+	// Gateway API 1.7 replaces sessionName and cookieConfig with cookie and header, which take precedence.
+	var cookieConfig gw.CookieConfig
+	t.decodeRemovedField(namePath, &name, e)
+	t.decodeRemovedField(path+".cookieConfig", &cookieConfig, e)
+	var cookie gw.CookieConfig
+	var currentName string
+	if kind == gw.CookieBasedSessionPersistence {
+		cookie = value(from.Cookie, cookie)
+		currentName = string(value(cookie.Name, ""))
+	} else if from.Header != nil {
+		currentName = string(from.Header.Name)
+	}
+	if currentName != "" {
+		name, namePath = currentName, path+"."+strings.ToLower(string(kind))+".name"
+	}
+	lifetime, cookiePath := cmp.Or(cookie.LifetimeType, cookieConfig.LifetimeType), value(cookie.Path, "")
+	isInvalidInCookie := func(c rune) bool { return c <= ' ' || c > '~' || c == ';' }
+	if strings.ContainsFunc(cookiePath, isInvalidInCookie) {
+		t.rejectValue(e, codeValue, path+".cookie.path", fmt.Sprintf("%q is not a valid cookie path", cookiePath), "use a path such as /shop")
 	}
 	if httptext.CheckHeaderName(name) != nil {
 		t.rejectValue(e, codeValue, namePath, fmt.Sprintf("%q is not a valid cookie or header name", name), `use letters, digits and "-"`)
@@ -165,7 +169,7 @@ func (t *translation) sessionPersistence(r *rule, from *gw.SessionPersistence) {
 	case gw.CookieBasedSessionPersistence:
 		session.Cookie = name
 		session.HTTPSAttributes = []string{"Secure", "SameSite=Lax"}
-		session.Path = later.Path
+		session.Path = cookiePath
 	case gw.HeaderBasedSessionPersistence:
 		session.Header = strings.ToLower(name)
 	default:

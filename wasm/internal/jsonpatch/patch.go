@@ -3,13 +3,12 @@ package jsonpatch
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
 	"fmt"
 	"reflect"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/chancery-gateway/chancery/wasm/internal/rawjson"
 	"github.com/chancery-gateway/chancery/wasm/internal/safetext"

@@ -282,7 +282,7 @@ clean:
 # Without its manifest, the file is unusable, but would count as up to date.
 .DELETE_ON_ERROR:
 `,
-		"go.mod": "module example.com/" + name + "\n\ngo 1.26\n\nrequire github.com/chancery-gateway/chancery v0.0.0\n\nreplace github.com/chancery-gateway/chancery => ./chancery\n",
+		"go.mod": "module example.com/" + name + "\n\ngo 1.27\n\nrequire github.com/chancery-gateway/chancery v0.0.0\n\nreplace github.com/chancery-gateway/chancery => ./chancery\n",
 	}
 	if s.request != "" {
 		files["testdata/first/request.json"] = s.request

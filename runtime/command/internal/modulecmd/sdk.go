@@ -50,7 +50,7 @@ func writeSDK(dir, version string) error {
 	if err != nil {
 		return err
 	}
-	return writeFiles(dir, map[string]string{"go.mod": sdkGoModule + "\ngo 1.26\n", sdkVersionFile: version + " " + digest + "\n"})
+	return writeFiles(dir, map[string]string{"go.mod": sdkGoModule + "\ngo 1.27\n", sdkVersionFile: version + " " + digest + "\n"})
 }
 
 // sdkCopy describes the copy of the SDK in a project.

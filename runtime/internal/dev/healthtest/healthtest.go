@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/google/cel-go/cel"
+	"cel.dev/cel-go/cel"
 	lua "github.com/yuin/gopher-lua"
 	"k8s.io/apimachinery/pkg/util/json"
 	"sigs.k8s.io/yaml"

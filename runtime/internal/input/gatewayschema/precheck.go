@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync"
 
-	celgo "github.com/google/cel-go/cel"
-	"github.com/google/cel-go/common/types"
+	celgo "cel.dev/cel-go/cel"
+	"cel.dev/cel-go/common/types"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/cel"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/listtype"

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/input/gatewayschema/internal/crdsource"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
@@ -33,14 +33,20 @@ func rejections(doc []byte) []snapshot.Diagnostic {
 
 func TestExamplesMatchAPIServer(t *testing.T) {
 	client := kubetest.NewClient(t, kubetest.Shared(t).Config())
-	client.Apply(kubetest.GatewayAPI(t))
-	module, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "sigs.k8s.io/gateway-api").Output()
+	module, crds, err := crdsource.Find()
 	if err != nil {
 		t.Fatal(err)
 	}
+	for _, name := range crds {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		client.Apply(string(text))
+	}
 	for dir, valid := range map[string]bool{"examples": true, "hack/invalid-examples": false} {
 		count := 0
-		err := filepath.WalkDir(filepath.Join(strings.TrimSpace(string(module)), dir), func(name string, _ fs.DirEntry, err error) error {
+		err := filepath.WalkDir(filepath.Join(module, dir), func(name string, _ fs.DirEntry, err error) error {
 			if err != nil || filepath.Ext(name) != ".yaml" {
 				return err
 			}

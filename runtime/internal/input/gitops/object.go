@@ -3,10 +3,9 @@ package gitops
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"strings"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/input/document"
 	"github.com/chancery-gateway/chancery/snapshot"

@@ -1,13 +1,12 @@
 package helm
 
 import (
+	"encoding/json/v2"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/go-json-experiment/json"
 )
 
 // script returns a Program that runs a shell script in place of helm.

@@ -1,12 +1,11 @@
 package references
 
 import (
+	"encoding/json/v2"
 	"reflect"
 	"strconv"
 	"strings"
 	"sync"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"

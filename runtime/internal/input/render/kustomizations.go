@@ -3,6 +3,7 @@ package render
 
 import (
 	"bytes"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,7 +12,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/go-json-experiment/json"
 	"sigs.k8s.io/kustomize/api/types"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/input/classify"

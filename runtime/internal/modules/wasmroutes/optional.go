@@ -2,10 +2,9 @@ package wasmroutes
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
 	"reflect"
 	"slices"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
 )

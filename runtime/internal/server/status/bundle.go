@@ -31,7 +31,7 @@ func (w *Writer) followBundleVersion(ctx context.Context) {
 
 // checkBundleVersion returns SupportedVersion=False if a Gateway API CRD is from an unknown release, and otherwise the zero value.
 func checkBundleVersion(crds map[string]*metav1.PartialObjectMetadata) ir.Condition {
-	newest := version.MajorMinor(1, 7) // The Go types are those of 1.6, and package snapshot/api reads the later fields.
+	newest := version.MustParseGeneric(consts.BundleVersion)
 	var unsupported []string
 	for _, r := range kube.Resources() {
 		crd := crds[r.Name+"."+r.Group]

@@ -1,14 +1,13 @@
 package redact
 
 import (
+	"encoding/json/jsontext"
 	"errors"
 	"io"
 	"reflect"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 )

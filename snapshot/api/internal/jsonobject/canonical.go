@@ -2,8 +2,7 @@ package jsonobject
 
 import (
 	"bytes"
-
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
 )
 
 const maxDepth = 1000

@@ -4,9 +4,8 @@ package jsonobject
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"iter"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/chancery-gateway/chancery/snapshot/internal/jsonscan"
 )

@@ -2,11 +2,10 @@ package wasmoutput
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"regexp"
 	"strconv"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 )

@@ -1,4 +1,4 @@
-// Command generate extracts the validation schemas from the CRDs in the Gateway API module that go.mod requires.
+// Command generate extracts the validation schemas from Gateway API's CRDs.
 package main
 
 import (
@@ -6,12 +6,12 @@ import (
 	"encoding/json"
 	"log"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 
 	apiextensions "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"sigs.k8s.io/yaml"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/input/gatewayschema/internal/crdsource"
 )
 
 func main() {
@@ -28,11 +28,7 @@ func main() {
 
 // extract returns the schemas by file name. It omits the versions whose schema equals that of v1.
 func extract() (map[string][]byte, error) {
-	dir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "sigs.k8s.io/gateway-api").Output()
-	if err != nil {
-		return nil, err
-	}
-	names, err := filepath.Glob(filepath.Join(strings.TrimSpace(string(dir)), "config/crd/experimental/gateway.networking.k8s.io_*.yaml"))
+	_, names, err := crdsource.Find()
 	if err != nil {
 		return nil, err
 	}

@@ -5,9 +5,12 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestSchemasAreCurrent(t *testing.T) {
+	testenv.Integration(t)
 	want, err := extract()
 	files, _ := filepath.Glob("../schemas/*.json")
 	if err != nil || len(files) != len(want) {
