@@ -168,11 +168,7 @@ func (u *compileUnit) compileOnce() (*ast.Compiler, ast.Errors) {
 			p.addModules(modules, set)
 		}
 	}
-	c := ast.NewCompiler().
-		WithCapabilities(Capabilities()).
-		WithSchemas(set).
-		WithUseTypeCheckAnnotations(true).
-		WithDefaultRegoVersion(ast.RegoV1)
+	c := NewCompiler(Capabilities()).WithSchemas(set).WithUseTypeCheckAnnotations(true)
 	c.SetErrorLimit(0) // no limit
 
 	// OPA's compiler cannot be interrupted, so its goroutine is abandoned on a timeout.

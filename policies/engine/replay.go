@@ -60,10 +60,7 @@ func (u *compileUnit) withPrints() *ast.Compiler {
 				}
 			}
 		}
-		u.printCompiler = ast.NewCompiler().
-			WithCapabilities(TestCapabilities()).
-			WithEnablePrintStatements(true).
-			WithDefaultRegoVersion(ast.RegoV1)
+		u.printCompiler = NewCompiler(TestCapabilities()).WithEnablePrintStatements(true)
 		u.printCompiler.Compile(modules)
 		if u.printCompiler.Failed() {
 			u.printCompiler = u.compiler

@@ -100,7 +100,7 @@ func Run(ctx context.Context, modules []engine.Module, o Options) (*Report, erro
 		o.Data = map[string]any{}
 	}
 	store := inmem.NewFromObject(o.Data)
-	compiler := ast.NewCompiler().WithCapabilities(engine.TestCapabilities()).WithEnablePrintStatements(true).WithDefaultRegoVersion(ast.RegoV1)
+	compiler := engine.NewCompiler(engine.TestCapabilities()).WithEnablePrintStatements(true)
 	runner := tester.NewRunner().SetCompiler(compiler).SetStore(store).SetModules(parsed).CapturePrintOutput(true).RaiseBuiltinErrors(true).
 		SetTimeout(cmp.Or(o.Timeout, 5*time.Second)).SetCoverageQueryTracer(coverage).Filter(o.Run)
 	txn, err := store.NewTransaction(ctx, storage.WriteParams)
