@@ -55,11 +55,12 @@ func (s featureSample) works(t *testing.T) bool {
 // The GatewayClass declares the features of 1.6 that the conformance suite tests, and a feature of 1.7 exactly if its sample works.
 func TestDeclaredGatewayFeatures(t *testing.T) {
 	t.Parallel()
-	var want []string
+	want := []string{"HTTPRouteRetry", "HTTPRouteRetryBackendTimeout"} // 1.7 has removed these.
+	undeclared := []string{"GatewayInfrastructure", "ClusterTrustBundle", "GatewayRouteHostnameIntersectionPrecedence"}
 	for f := range features.AllFeatures {
 		isMesh := features.MeshCoreFeatures.Has(f) || features.MeshExtendedFeatures.Has(f)
 		_, hasSample := samplesOf17()[string(f.Name)]
-		if !isMesh && !hasSample && f.Name != features.SupportGatewayInfrastructure {
+		if !isMesh && !hasSample && !slices.Contains(undeclared, string(f.Name)) {
 			want = append(want, string(f.Name))
 		}
 	}

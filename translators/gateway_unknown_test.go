@@ -89,7 +89,11 @@ func TestRouteFieldsOfGatewayAPI17(t *testing.T) {
 		{"sessionPersistence: {absoluteTimeout: 1m, cookie: {name: cart, path: /shop, lifetimeType: Permanent}}", `"cookie":"cart","path":"/shop","ttlSeconds":60`, ""},
 		{"sessionPersistence: {type: Header, header: {name: X-Cart}}", `"header":"x-cart"`, ""},
 		{"sessionPersistence: {cookie: {path: '/; Domain=a.test'}}", `"status":500`, "CH-GATEWAY-009"},
-		{"sessionPersistence: {cookie: 7}", `"status":500`, "CH-GATEWAY-009"},
+		{"sessionPersistence: {cookie: 7}", "", "CH-API-004"},
+		{"sessionPersistence: {sessionName: 7}", "", "CH-API-004"},
+		{"sessionPersistence: {sessionName: old, cookie: {name: new}}", `"cookie":"new"`, ""},
+		{"sessionPersistence: {sessionName: old, cookieConfig: {lifetime: Permanent}}", `"cookie":"old"`, "CH-API-005"},
+		{auth("X-User", "-1"), `"status":500`, "CH-GATEWAY-009"},
 	} {
 		r := compileRoutes(t, routeOf("HTTPRoute", "r", "rules: [{"+c.rule+", "+forwardToWeb+"}]"))
 		code := ""

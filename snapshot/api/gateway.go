@@ -37,7 +37,6 @@ func decodeSpec[T any](r *reader) any {
 	if !ok {
 		return nil
 	}
-	r.keepUnsupportedGuards(spec)
 	r.body = jsonobject.Object{{Name: "spec", Value: text}}
 	return spec
 }

@@ -42,6 +42,9 @@ func (r *reader) decodeAs(v jsontext.Value, path string, into any, warnUnknown b
 	if warnUnknown {
 		options = strict
 	}
+	if r.hasListeners() {
+		options = json.JoinOptions(options, rejectingUnsupported)
+	}
 	if json.Unmarshal(v, into, options) == nil {
 		return v, true
 	}
@@ -53,7 +56,7 @@ func (r *reader) decodeAs(v jsontext.Value, path string, into any, warnUnknown b
 	}
 	r.edited = true
 	target.SetZero()
-	if err := json.Unmarshal(clean, into, lax); err != nil {
+	if err := json.Unmarshal(clean, into, lax, skippingUnsupported); err != nil {
 		message := "cannot be read"
 		if !r.secret {
 			message += ": " + err.Error()
@@ -132,6 +135,7 @@ func (i *inspector) object(v jsontext.Value, t reflect.Type, path string) jsonte
 		return i.reportMismatch(v, path, "an object")
 	}
 	fields := jsonerror.Fields(t)
+	maps.DeleteFunc(fields, isUnsupportedField)
 	kept := o[:0]
 	for _, m := range o {
 		at := fieldpath.Member(path, m.Name)

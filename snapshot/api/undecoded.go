@@ -3,7 +3,7 @@ package api
 import (
 	"encoding/json/jsontext"
 	"encoding/json/v2"
-	"fmt"
+	"errors"
 	"maps"
 	"reflect"
 	"regexp"
@@ -12,7 +12,6 @@ import (
 	gateway "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/api/internal/fieldpath"
 	"github.com/chancery-gateway/chancery/snapshot/api/internal/jsonobject"
 )
 
@@ -36,39 +35,30 @@ func removedField(t reflect.Type, name string) reflect.Type {
 	return nil
 }
 
-// keepUnsupportedGuards treats the fields that restrict access, and that the front end does not apply, like unknown ones.
-func (r *reader) keepUnsupportedGuards(spec any) {
-	keep := func(list string, index int, name string, value any) {
-		text, _ := json.Marshal(value) // It was decoded from JSON.
-		path := fieldpath.Member(fieldpath.Item(list, index), name)
-		r.keepUndecoded(path, text)
-		r.warn(codeUnknownField, path, fmt.Sprintf("the field %q is not supported", name), "remove it")
-	}
-	keepFilters := func(index int, filters *gateway.ListenerFilters) {
-		if filters != nil && len(filters.Requests) > 0 {
-			keep("spec.listeners", index, "filters", filters)
-		}
-	}
-	switch spec := spec.(type) {
-	case *gateway.GatewaySpec:
-		for i, address := range spec.Addresses {
-			if address.Routability != gateway.GatewayAddressRoutabilityDefault {
-				keep("spec.addresses", i, "routability", address.Routability)
-			}
-		}
-		for i, listener := range spec.Listeners {
-			keepFilters(i, listener.Filters)
-		}
-	case *gateway.ListenerSetSpec:
-		for i, listener := range spec.Listeners {
-			keepFilters(i, listener.Filters)
-		}
-	}
+// isUnsupportedField reports whether a field of Gateway API restricts access, but the front end does not apply it. It counts as
+// unknown, so that it closes what it covers.
+func isUnsupportedField(_ string, t reflect.Type) bool {
+	return t == reflect.TypeFor[*gateway.ListenerFilters]() || t == reflect.TypeFor[gateway.GatewayAddressRoutabilityType]()
+}
+
+// The first attempt to decode fails on such a field, so that the inspector sees it. The second leaves it empty.
+var rejectingUnsupported, skippingUnsupported = decodingUnsupported(errors.New("unsupported field")), decodingUnsupported(nil)
+
+func decodingUnsupported(result error) json.Options {
+	return json.WithUnmarshalers(json.JoinUnmarshalers(
+		json.UnmarshalFunc(func([]byte, *gateway.ListenerFilters) error { return result }),
+		json.UnmarshalFunc(func([]byte, *gateway.GatewayAddressRoutabilityType) error { return result })))
+}
+
+// hasListeners reports whether the object is a Gateway or ListenerSet.
+func (r *reader) hasListeners() bool {
+	kind := r.object.GroupKind()
+	return kind == KindGateway || kind == KindListenerSet
 }
 
 // mayGuardListeners reports whether an unknown member could restrict access to a Gateway or ListenerSet.
 func (r *reader) mayGuardListeners(m jsonobject.Member) bool {
-	if kind := r.object.GroupKind(); kind != KindGateway && kind != KindListenerSet {
+	if !r.hasListeners() {
 		return false
 	}
 	var value any
