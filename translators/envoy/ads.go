@@ -1,6 +1,7 @@
 package envoy
 
 import (
+	"bytes"
 	"encoding/json/jsontext"
 	"encoding/json/v2"
 	"io"
@@ -65,7 +66,19 @@ func Version(set ir.ResourceSet) string {
 }
 
 // WriteBootstrap writes a bootstrap as protobuf JSON, indented by two spaces.
-func WriteBootstrap(w io.Writer, b *bootstrapv3.Bootstrap) error { return writeJSON(w, protoJSON{b}) }
+func WriteBootstrap(w io.Writer, b *bootstrapv3.Bootstrap) error {
+	text, err := protojson.Marshal(b)
+	if err != nil {
+		return err
+	}
+	// The encoder holds the whole value, which indenting about triples. Growing its buffer would take a tenth of a compile.
+	indented := bytes.NewBuffer(make([]byte, 0, 4*len(text)))
+	if err := writeJSON(indented, jsontext.Value(text)); err != nil {
+		return err
+	}
+	_, err = indented.WriteTo(w)
+	return err
+}
 
 // protoJSON is a message in its protobuf JSON form.
 type protoJSON struct{ message proto.Message }
