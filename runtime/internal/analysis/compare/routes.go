@@ -33,6 +33,7 @@ type routeDiff struct {
 	contents map[*ir.Route]string
 	// inWildcard has the contents of a virtual host that serves new or removed domains.
 	inWildcard map[*ir.VirtualHost]map[string]bool
+	comparer   ir.RouteComparer
 	changes    []routeChange
 }
 
@@ -71,6 +72,9 @@ func (d *routeDiff) compareHosts(config string, old, now *ir.VirtualHost, others
 	occurrences := map[string]int{}
 	for _, p := range plan.PairRoutes(routesOf(old), routesOf(now)) {
 		occurrences[p.Match]++
+		if isUnchanged := p.Old != nil && p.Now != nil && d.comparer.Equal(p.Old, p.Now); isUnchanged {
+			continue // Their content would be equal too, and is slow to build.
+		}
 		c := routeChange{config: config, host: host, route: cmp.Or(p.Now, p.Old)}
 		c.content = d.contentOf(c.route)
 		switch {
