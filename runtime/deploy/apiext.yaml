@@ -335,6 +335,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -371,7 +372,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -539,6 +539,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -575,7 +576,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -761,6 +761,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -797,7 +798,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -902,6 +902,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -938,7 +939,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -1010,6 +1010,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -1046,7 +1047,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -1119,6 +1119,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -1155,7 +1156,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -1320,6 +1320,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -1356,7 +1357,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -1488,6 +1488,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -1524,7 +1525,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -1657,6 +1657,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -1693,7 +1694,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -1952,6 +1952,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -1988,7 +1989,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -2269,6 +2269,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -2305,7 +2306,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -2420,6 +2420,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -2456,7 +2457,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -2516,6 +2516,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -2552,7 +2553,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -2613,6 +2613,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -2649,7 +2650,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -2742,6 +2742,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -2778,7 +2779,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -2838,6 +2838,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -2874,7 +2875,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -2935,6 +2935,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -2971,7 +2972,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -3174,6 +3174,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -3210,7 +3211,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -3361,6 +3361,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -3397,7 +3398,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -3515,6 +3515,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -3551,7 +3552,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -3670,6 +3670,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -3706,7 +3707,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -4321,6 +4321,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -4357,7 +4358,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -4945,6 +4945,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -4981,7 +4982,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -5720,6 +5720,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -5756,7 +5757,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -5859,6 +5859,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -5895,7 +5896,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -5959,6 +5959,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -5995,7 +5996,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -6062,6 +6062,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -6098,7 +6099,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -6229,6 +6229,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -6265,7 +6266,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -6363,6 +6363,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -6399,7 +6400,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -6515,6 +6515,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -6551,7 +6552,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -6719,6 +6719,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -6755,7 +6756,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -6890,6 +6890,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -6926,7 +6927,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -7079,6 +7079,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -7115,7 +7116,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -7283,6 +7283,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -7319,7 +7320,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -7454,6 +7454,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -7490,7 +7491,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -7626,6 +7626,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -7662,7 +7663,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -7890,6 +7890,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -7926,7 +7927,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -8121,6 +8121,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -8157,7 +8158,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
@@ -8353,6 +8353,7 @@ spec:
                         format: date-time
                         type: string
                       message:
+                        default: ""
                         description: |-
                           message is a human readable message indicating details about the transition.
                           This may be an empty string.
@@ -8389,7 +8390,6 @@ spec:
                         type: string
                     required:
                       - lastTransitionTime
-                      - message
                       - reason
                       - status
                       - type
