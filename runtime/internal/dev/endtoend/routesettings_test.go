@@ -328,8 +328,8 @@ func TestCommandsSeeBufferRedirectAndLogLevel(t *testing.T) {
 		t.Fatal(err)
 	}
 	for command, parts := range map[string][]string{
-		"check":                                   {"Mapping logs Errors", "Ingress logs Errors", "HTTPRoute logs Errors", "/old/any-path redirects to itself"},
-		"explain -- GET http://a.test:8081/web":   {"100 bytes, with buffering", "has the level Errors", "reconnect after 9 requests"},
+		"check":                                 {"Mapping logs Errors", "Ingress logs Errors", "HTTPRoute logs Errors", "/old/any-path redirects to itself"},
+		"explain -- GET http://a.test:8081/web": {"100 bytes, with buffering", "has the level Errors", "reconnect after 9 requests"},
 		"explain -- GET http://a.test:8081/old/7": {"http://a.test:8081/products/7"},
 		"replay --log " + log:                     {"sets their accessLog.level: HTTPRoute/app/web spec.rules[0] (Errors), Ingress/app/web"},
 	} {

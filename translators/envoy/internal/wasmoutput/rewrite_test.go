@@ -44,7 +44,7 @@ func TestParseNamesTheFieldButNotItsValue(t *testing.T) {
 		`"requestHeadersToAdd": [{"header": "Bearer s3cret"}]`:             "/requestHeadersToAdd/0/header: the value has the wrong type",
 		`"validateClusters": "s3cret"`:                                     "/validateClusters: invalid value for bool field value",
 		`"virtualHosts": [{"routes": [{"route": {"timeout": "s3cret"}}]}]`: "/virtualHosts/0/routes/0/route/timeout: invalid google.protobuf.Duration value",
-		`"virtualHost": []`:                                                `/virtualHost: unknown field "virtualHost"`,
+		`"virtualHost": []`: `/virtualHost: unknown field "virtualHost"`,
 	} {
 		_, _, err := Parse(ir.TypeRouteConfig, []byte(`{"name": "größe", `+fields+`}`), nil)
 		if err == nil || err.Error() != want {
