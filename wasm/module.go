@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
-	jsonv1 "encoding/json"
 	"encoding/json/jsontext"
 	jsonv2 "encoding/json/v2"
 	"runtime"
@@ -269,7 +268,7 @@ func (m *module) validates() bool {
 
 // encodeRequest encodes a request, or the answer to a look-up.
 func encodeRequest(r any) ([]byte, error) {
-	text, err := jsonv2.Marshal(r, jsonv1.DefaultOptionsV1(), jsontext.EscapeForHTML(false))
+	text, err := jsonv2.Marshal(r, json.DefaultOptionsV1(), jsontext.EscapeForHTML(false))
 	if err != nil {
 		return nil, fault.New(fault.Host, "cannot encode the unit: %w", err)
 	}

@@ -21,6 +21,7 @@ func (t *translation) grpcRule(gateway *snapshot.Object, path string, from *gw.G
 		refs[i] = backendRef{b.BackendRef, httpFilters(b.Filters)}
 	}
 	t.branches(gateway, r, refs, protocolGRPC)
+	//lint:ignore SA1019 routes still use the field
 	t.sessionPersistence(r, from.SessionPersistence)
 	return r, t.grpcMatches(path, from), len(refs)
 }

@@ -85,6 +85,7 @@ func (t *translation) httpRule(gateway *snapshot.Object, path string, from *gw.H
 	if r.effect.redirect != nil && !r.effect.rejected {
 		t.ignoredByRedirect(path, from)
 	}
+	//lint:ignore SA1019 routes still use the field
 	t.sessionPersistence(r, from.SessionPersistence)
 	return r, t.httpMatches(path, from), len(refs)
 }

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
@@ -169,7 +169,7 @@ func likelyRequirement(r metav1.LabelSelectorRequirement) metav1.LabelSelectorRe
 	}
 	for _, list := range r.Values {
 		for value := range strings.FieldsFuncSeq(list, func(c rune) bool { return c == ',' || c == '|' || c == ' ' }) {
-			if validation.IsValidLabelValue(value) == nil {
+			if content.IsLabelValue(value) == nil {
 				out.Values = append(out.Values, value)
 			}
 		}

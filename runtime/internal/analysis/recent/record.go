@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/klauspost/compress/s2"
+	"github.com/klauspost/compress/snappy"
 )
 
 // Each cause has its own bound, so that teams cannot push the platform's changes out of the list.
@@ -24,12 +24,12 @@ func newRecord(change Change) (record, error) {
 	if err := gob.NewEncoder(&encoded).Encode(change); err != nil {
 		return record{}, err
 	}
-	compressed := bytes.Clone(s2.Encode(nil, encoded.Bytes())) // The encoder's buffer is larger than its input.
+	compressed := bytes.Clone(snappy.Encode(nil, encoded.Bytes())) // The encoder's buffer is larger than its input.
 	return record{time: change.Time, cause: change.Cause, compressed: compressed}, nil
 }
 
 func (r record) change() (change Change, err error) {
-	encoded, err := s2.Decode(nil, r.compressed)
+	encoded, err := snappy.Decode(nil, r.compressed)
 	if err != nil {
 		return Change{}, err
 	}

@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/validation"
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -51,7 +51,7 @@ func manifest(template *corev1.Service, gateway types.NamespacedName, want ir.Ga
 	labels, annotations := map[string]string{}, map[string]string{}
 	maps.Copy(labels, want.Labels)
 	labels[templateLabel], labels[namespaceLabel] = template.Name, gateway.Namespace
-	if len(gateway.Name) <= validation.LabelValueMaxLength {
+	if len(gateway.Name) <= content.LabelValueMaxLength {
 		labels[gw.GatewayNameLabelKey] = gateway.Name
 	}
 	maps.Copy(annotations, want.Annotations)

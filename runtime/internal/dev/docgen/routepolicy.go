@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	apiextensions "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	apiextensions "k8s.io/apiextensions-api/pkg/apis/apiextensions/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 )

@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	apiextensions "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	apiextensions "k8s.io/apiextensions-api/pkg/apis/apiextensions/v1"
 	"sigs.k8s.io/yaml"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gatewayschema/internal/crdsource"
