@@ -39,8 +39,17 @@ func (x *routeIndex) servedSpellings(i, at int, isLimited bool) (served []*ir.Ro
 		}
 		wider = x.splitAt(at)
 	}
-	if !listutil.Every(wider, func(w *ir.Route) bool { return x.canReplace(rule, w, &paths) }) {
-		return nil
+	for _, w := range wider {
+		if closesOnlySome := isBlocked(w) && !w.Match.Covers(&paths); closesOnlySome {
+			// Its own requests stay rejected. Another object's error must not cost the others their copy.
+			exclusion := x.rejectionWithin(r, &w.Match)
+			if exclusion == nil || len(served) == maxExclusions {
+				return nil
+			}
+			served = append(served, exclusion)
+		} else if !x.canReplace(rule, w, &paths) {
+			return nil
+		}
 	}
 	for _, j := range related {
 		if j >= first || !x.needsExclusion(r, j, at) {
