@@ -3,6 +3,7 @@ package endtoend
 import (
 	"bytes"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -28,6 +29,15 @@ func (v visit) respellsAdmittedRequest(p *ir.Program) bool {
 		return false
 	}
 	v.Path = strings.ToLower(v.Path)
+	return v.reaches(p) != nil
+}
+
+// misdirectsAdmittedRequest reports whether the visit gets 421, and the same client may send it on a connection for its own host.
+func (v visit) misdirectsAdmittedRequest(p *ir.Program) bool {
+	if simulator.Simulate(p, v.Request).Outcomes[0].Status != http.StatusMisdirectedRequest {
+		return false
+	}
+	v.SNI, _, _ = strings.Cut(v.Host, ":")
 	return v.reaches(p) != nil
 }
 
@@ -69,7 +79,7 @@ func TestAccessDiffAgreesWithTheSimulator(t *testing.T) {
 			if v.TLS && s.IntN(4) == 0 {
 				v.SNI = s.pick("", "a.test", "c.test")
 			}
-			if through := v.reaches(now); through != nil && v.reaches(old) == nil && !v.respellsAdmittedRequest(old) {
+			if through := v.reaches(now); through != nil && v.reaches(old) == nil && !v.respellsAdmittedRequest(old) && !v.misdirectsAdmittedRequest(old) {
 				if probed++; !slices.ContainsFunc(report.Changes, func(c access.Change) bool { return slices.Contains(through, c.Route[0]) }) {
 					t.Errorf("seed %d: missed %#v through %v", seed, v, through)
 					break
