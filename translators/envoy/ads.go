@@ -26,13 +26,15 @@ func WriteADS(w io.Writer, set ir.ResourceSet, version string) error {
 	set = withoutUnusedSlots(new(guards.Credentials).Inline(guards.WithoutPasswordFiles(set)))
 	set = guards.WithAsyncFetch(set)
 	resources := map[string][]protoJSON{}
+	size := 0
 	for url, list := range set {
 		resources[url] = make([]protoJSON, len(list))
 		for i, r := range list {
 			resources[url][i] = protoJSON{&anypb.Any{TypeUrl: r.Type, Value: r.Value}}
+			size += len(r.Value)
 		}
 	}
-	return writeJSON(w, struct {
+	return writeJSON(w, size, struct {
 		Version   string                 `json:"version"`
 		Resources map[string][]protoJSON `json:"resources"`
 	}{version, resources})
@@ -67,27 +69,32 @@ func Version(set ir.ResourceSet) string {
 
 // WriteBootstrap writes a bootstrap as protobuf JSON, indented by two spaces.
 func WriteBootstrap(w io.Writer, b *bootstrapv3.Bootstrap) error {
-	text, err := protojson.Marshal(b)
-	if err != nil {
-		return err
-	}
-	// The encoder holds the whole value, which indenting about triples. Growing its buffer would take a tenth of a compile.
-	indented := bytes.NewBuffer(make([]byte, 0, 4*len(text)))
-	if err := writeJSON(indented, jsontext.Value(text)); err != nil {
-		return err
-	}
-	_, err = indented.WriteTo(w)
-	return err
+	return writeJSON(w, proto.Size(b), protoJSON{b})
 }
+
+// Both encoders hold a whole message, and growing their buffers would take an eighth of a compile. These factors estimate the size of
+// the JSON from that of the binary encoding.
+const (
+	compactFactor  = 2
+	indentedFactor = 6
+)
 
 // protoJSON is a message in its protobuf JSON form.
 type protoJSON struct{ message proto.Message }
 
 // MarshalJSON implements json.Marshaler.
-func (p protoJSON) MarshalJSON() ([]byte, error) { return protojson.Marshal(p.message) }
+func (p protoJSON) MarshalJSON() ([]byte, error) {
+	return protojson.MarshalOptions{}.MarshalAppend(make([]byte, 0, compactFactor*proto.Size(p.message)), p.message)
+}
 
 // writeJSON writes the same bytes in every build. It replaces the white space of protojson, which is unstable on purpose.
-func writeJSON(w io.Writer, value any) error {
-	encoder := jsontext.NewEncoder(w, jsontext.WithIndent("  "), jsontext.AllowDuplicateNames(true)) // protojson writes none, so skip the check
-	return json.MarshalEncode(encoder, value, json.Deterministic(true))
+// binarySize is that of the messages in the value.
+func writeJSON(w io.Writer, binarySize int, value any) error {
+	text := bytes.NewBuffer(make([]byte, 0, indentedFactor*binarySize))
+	encoder := jsontext.NewEncoder(text, jsontext.WithIndent("  "), jsontext.AllowDuplicateNames(true)) // protojson writes none, so skip the check
+	if err := json.MarshalEncode(encoder, value, json.Deterministic(true)); err != nil {
+		return err
+	}
+	_, err := text.WriteTo(w)
+	return err
 }
