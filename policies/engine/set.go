@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/open-policy-agent/opa/v1/version"
 
@@ -48,6 +49,7 @@ type Set struct {
 	Findings []snapshot.Diagnostic
 
 	units map[string]*compileUnit
+	plans sync.Map // from cacheID to *plan
 }
 
 // Modules returns the platform's valid Rego modules, from files, Policies and the library. It leaves out the Rego of a Policy whose

@@ -76,8 +76,11 @@ func ExpandJSON(text []byte) []byte {
 	})
 }
 
-// Expand returns a copy of a term with the values of its placeholders.
+// Expand returns a term with the values of its placeholders. It copies only the terms that have one.
 func Expand(t *ast.Term) (*ast.Term, error) {
+	if !hasPlaceholder(t) {
+		return t, nil
+	}
 	if name, isPlaceholder := nameIn(t.Value); isPlaceholder {
 		if p := named(name); p != nil {
 			return p.term()
@@ -103,6 +106,18 @@ func Expand(t *ast.Term) (*ast.Term, error) {
 		return ast.ArrayTerm(items...), nil
 	}
 	return t, nil
+}
+
+func hasPlaceholder(t *ast.Term) bool {
+	switch value := t.Value.(type) {
+	case ast.Object:
+		return value.Until(func(key, member *ast.Term) bool { return hasPlaceholder(key) || hasPlaceholder(member) })
+	case *ast.Array:
+		return value.Until(hasPlaceholder)
+	case ast.String:
+		return strings.HasSuffix(string(value), suffix)
+	}
+	return false
 }
 
 func nameIn(value ast.Value) (name string, isPlaceholder bool) {
