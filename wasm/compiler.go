@@ -66,10 +66,7 @@ func (h *Host) compile(k codeKey, e *codeEntry, info *Info, module []byte) {
 	select {
 	case h.compileSlots <- struct{}{}:
 		ctx, cancel := cputime.WithTimeout(h.ctx, h.config.CompileTime)
-		c, err = h.compileCached(ctx, k, info, module)
-		if err == nil {
-			c.since = h.config.since
-		}
+		c, err = h.compileOnce(ctx, k, info, module)
 		cancel()
 		<-h.compileSlots
 	case <-h.ctx.Done():
@@ -111,7 +108,22 @@ func (h *Host) freeCode(k codeKey, e *codeEntry) {
 	if h.codes[k] == e {
 		delete(h.codes, k)
 	}
-	e.code.close()
+	if h.config.Shared.compiled(k) != e.code {
+		e.code.close()
+	}
+}
+
+// compileOnce is compileCached, unless Config.Shared has the code.
+func (h *Host) compileOnce(ctx context.Context, k codeKey, info *Info, module []byte) (*code, error) {
+	if c := h.config.Shared.compiled(k); c != nil {
+		return c, nil
+	}
+	c, err := h.compileCached(ctx, k, info, module)
+	if err == nil {
+		c.since = h.config.since
+		h.config.Shared.keep(k, c)
+	}
+	return c, err
 }
 
 // maxCompileThreads limits the memory of one compilation, because each thread has its own buffers.
@@ -178,7 +190,8 @@ func (h *Host) build(ctx context.Context, spec Spec, info *Info, binary []byte, 
 		h.releaseCode(code)
 		return nil, err
 	}
-	m.refs, m.responses = 1, h.config.Responses
+	m.refs = 1
+	m.shared = h.config.Shared
 	m.stats.log = h.log.With("module", spec.Name)
 	return m, nil
 }

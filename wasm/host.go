@@ -58,8 +58,8 @@ type Config struct {
 	SampleFor func(Handle, abi.Phase) []Unit
 	// Rego compiles the specs with source.rego. If it is nil, they are rejected.
 	Rego RegoCompiler
-	// Responses, if set, is shared with other hosts.
-	Responses *Responses
+	// Shared, if set, has the work of other hosts.
+	Shared *Shared
 	// Changed is called after the set of modules changed.
 	Changed func()
 	// Now is the clock; nil is time.Now.

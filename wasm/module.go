@@ -38,9 +38,8 @@ type module struct {
 	stats    *stats
 	recorder *recorder
 	config   []byte
-	// responses is Config.Responses.
-	responses *Responses
-	settings  string // see Write.Settings
+	shared   *Shared // may be nil
+	settings string  // see Write.Settings
 	// manifest is that of the code, without the optional kinds that the grant lacks.
 	manifest *abi.Manifest
 	// predecessor is the digest of the version that this one has replaced, or "".
@@ -189,7 +188,7 @@ func (m *module) respond(ctx context.Context, phase abi.Phase, unit *Unit, items
 	if input == nil || err != nil {
 		return nil, usage{}, err
 	}
-	if isShareable := use == pooledInstance && !m.looksUp(phase) && m.spec.OnCall == nil; isShareable && m.responses != nil {
+	if isShareable := use == pooledInstance && !m.looksUp(phase) && m.spec.OnCall == nil; isShareable && m.shared != nil {
 		return m.sharedTranslation(ctx, input)
 	}
 	return m.exchange(ctx, exportTranslate, input, m.lookupsFor(phase, unit, input), use)

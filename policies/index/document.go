@@ -7,6 +7,8 @@ import (
 	"sync"
 
 	"github.com/open-policy-agent/opa/v1/ast"
+
+	"github.com/chancery-gateway/chancery/snapshot/memo"
 )
 
 // Document is the text of an object: its value is made when somebody asks for it, and its fields can be told apart without.
@@ -23,13 +25,19 @@ func NewDocument(text []byte) *Document { return &Document{text: text} }
 // Value returns the document as rules see it, which must not be modified. made is set for the call that made it.
 func (d *Document) Value() (v ast.Value, made bool, err error) {
 	d.once.Do(func() {
-		r := newDecoder(d.text)
-		defer r.release()
-		r.share = true
-		d.value, d.err = value(r, 0)
+		d.value, d.err = documentValues.Try(d.text, d.parse)
 		made = true
 	})
 	return d.value, made, d.err
+}
+
+var documentValues memo.Table[ast.Value]
+
+func (d *Document) parse() (ast.Value, error) {
+	r := newDecoder(d.text)
+	defer r.release()
+	r.share = true
+	return value(r, 0)
 }
 
 // Path is a field of an object: a name such as "kind", or two such as "spec" and "prefix".

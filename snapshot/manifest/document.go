@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"sync"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/unicode"
@@ -88,9 +87,6 @@ func scan(file string, data []byte, d dialect, read func(s *stream, line int, te
 	}
 	data, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), data) // never fails: it replaces invalid UTF-16
 	s := stream{file: file, dialect: d, isUTF8: utf8.Valid(data), size: len(data), kubectl: newKubectlReader(data)}
-	if d == manifestDialect {
-		s.shared = sharedConversions.Load()
-	}
 	splitAtMarkers(data, s.kubectl.marker, func(line int, text []byte) { read(&s, line, text) })
 	return s.docs
 }
@@ -188,8 +184,6 @@ type stream struct {
 	isUTF8  bool // the whole file is valid, so its documents need no check
 	docs    []Document
 	kubectl kubectlReader
-	// shared is nil unless conversions are shared.
-	shared *sync.Map
 
 	failures int
 	// size is the file's size, and consumed is the size of the text of docs.

@@ -24,7 +24,7 @@ func (s *stream) addJSON(line int, text []byte) bool {
 		line += bytes.Count(text[counted:at], []byte{'\n'})
 		counted = at
 		c := checker{data: text, start: at}
-		if p := c.check(); p != nil {
+		if p := c.checkShared(); p != nil {
 			if first && !looksLikeJSON(text[at:]) {
 				return false
 			}

@@ -2,35 +2,49 @@ package manifest
 
 import (
 	"slices"
-	"sync"
-	"sync/atomic"
+
+	"github.com/chancery-gateway/chancery/snapshot/memo"
 )
 
-// A comparison reads most texts several times: in both revisions, to find its environments, and to render them. The conversion of a
-// YAML document depends only on its text, and has no position, so all of those readers can share it.
+// This file lets a comparison parse equal documents once. The results depend only on the text, and have no position.
+// An error is not shared, because its line depends on the earlier errors of its file.
 
-// sharedConversions is nil unless a caller of ShareConversions is running. It maps a document's text to its conversion.
-var sharedConversions atomic.Pointer[sync.Map]
+var (
+	conversions memo.Table[conversion]
+	jsonChecks  memo.Table[checker]
+)
 
-// ShareConversions makes Documents and Batches parse equal YAML documents only once, until end is called. It keeps all of them in
-// memory, so it is only for commands that end soon.
-func ShareConversions() (end func()) {
-	sharedConversions.CompareAndSwap(nil, new(sync.Map))
-	return func() { sharedConversions.Store(nil) }
-}
-
-// convertShared is convert with that cache. An error is not shared, because its line depends on the earlier errors of its file.
+// convertShared is convert, unless an equal document has been converted.
 func (s *stream) convertShared(text []byte) (conversion, *problem) {
-	if s.shared == nil {
+	if s.dialect != manifestDialect {
 		return s.convert(text)
 	}
-	if known, isKnown := s.shared.Load(string(text)); isKnown {
-		return known.(conversion), nil
+	if known, isKnown := conversions.Load(text); isKnown {
+		return known, nil
 	}
 	c, p := s.convert(text)
 	if p == nil {
 		c.out = slices.Clip(c.out) // A reader may append to it.
-		s.shared.Store(string(text), c)
+		conversions.Store(text, c)
 	}
 	return c, p
+}
+
+// checkShared is check, unless an equal text has passed it.
+func (c *checker) checkShared() *problem {
+	if c.start > 0 { // The whole text is the key, which would be slow for each of its many values.
+		return c.check()
+	}
+	if known, isKnown := jsonChecks.Load(c.data); isKnown {
+		known.data = c.data
+		*c = known
+		return nil
+	}
+	p := c.check()
+	if p == nil {
+		offsets := *c
+		offsets.data = nil // It would keep the whole file in memory.
+		jsonChecks.Store(c.data, offsets)
+	}
+	return p
 }

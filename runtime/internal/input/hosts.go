@@ -3,6 +3,7 @@ package input
 import (
 	"cmp"
 	"context"
+	"encoding/json/v2"
 	"slices"
 	"strings"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/render"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/snapshot/memo"
 	"github.com/chancery-gateway/chancery/translators/frontend/ingress"
 )
 
@@ -45,6 +47,9 @@ func (r *Revision) replaceInvalidHosts(d *manifest.Document, written render.Stan
 	if kind != ingress.Kind && kind.Group != api.KindGateway.Group {
 		return
 	}
+	if hasOnlyValidHosts(d.JSON) {
+		return
+	}
 	doc := plain.Decode(d.JSON)
 	var replaced []string
 	replace := func(value any) any {
@@ -57,9 +62,7 @@ func (r *Revision) replaceInvalidHosts(d *manifest.Document, written render.Stan
 		replaced = append(replaced, host)
 		return r.standInHost(host, written)
 	}
-	for _, path := range []string{"spec.rules.host", "spec.tls.hosts", "spec.hostnames", "spec.listeners.hostname"} {
-		plain.Replace(doc, path, replace)
-	}
+	replaceHosts(doc, replace)
 	if replaced == nil {
 		return
 	}
@@ -67,6 +70,30 @@ func (r *Revision) replaceInvalidHosts(d *manifest.Document, written render.Stan
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.assumedHosts = append(r.assumedHosts, replaced...)
+}
+
+// replaceHosts is plain.Replace for the hosts of an Ingress or of an object of Gateway API.
+func replaceHosts(doc plain.Object, with func(any) any) {
+	for _, path := range []string{"spec.rules.host", "spec.tls.hosts", "spec.hostnames", "spec.listeners.hostname"} {
+		plain.Replace(doc, path, with)
+	}
+}
+
+var validHosts memo.Table[bool]
+
+// hasOnlyValidHosts lets the second side of a review skip the decoding of an equal document.
+func hasOnlyValidHosts(doc []byte) bool {
+	return validHosts.Get(doc, func() bool {
+		var object plain.Object
+		areValid := json.Unmarshal(doc, &object) == nil // The caller's slower decoder accepts more.
+		replaceHosts(object, func(value any) any {
+			if host, isText := value.(string); isText && !isValidHost(host) {
+				areValid = false
+			}
+			return value
+		})
+		return areValid
+	})
 }
 
 func isValidHost(host string) bool {

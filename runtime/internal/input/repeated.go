@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/snapshot/memo"
 	"github.com/chancery-gateway/chancery/snapshot/source/files"
 )
 
@@ -20,7 +21,7 @@ import (
 func (r *Revision) recordDefinition(d *manifest.Document) {
 	h := document.HeaderOf(*d)
 	kind, ref := h.GroupKind(), h.Ref(r.defaultNamespace)
-	if classify.RoleOf(kind) == classify.NoRole && kind != snapshot.KindService && !classify.IsProductKind(kind) {
+	if !mayRouteOrGuard(kind) {
 		return
 	}
 	o := &snapshot.Object{Ref: ref, APIVersion: h.APIVersion, Raw: bytes.Clone(d.JSON), Source: snapshot.Source{Position: d.Position, Text: d.Text}}
@@ -28,6 +29,16 @@ func (r *Revision) recordDefinition(d *manifest.Document) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.definitions[key] = append(r.definitions[key], o)
+}
+
+var recordedKinds memo.Table[bool]
+
+func mayRouteOrGuard(kind snapshot.GroupKind) bool {
+	if classify.RoleOf(kind) != classify.NoRole || kind == snapshot.KindService {
+		return true
+	}
+	// This tries the patterns of all products, which is too slow for each Deployment or EndpointSlice.
+	return recordedKinds.Get([]byte(kind.Group+"/"+kind.Kind), func() bool { return classify.IsProductKind(kind) })
 }
 
 // AsWritten returns an object, which may be nil, with the unknown fields that the decoding of a Service or a Gateway API kind drops.

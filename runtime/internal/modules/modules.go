@@ -55,8 +55,8 @@ type Options struct {
 	HoldsOnlyWidening bool
 	// Compare, if set, describes how an accepted replacement of a live version widens access, and finds the routes that it stops.
 	Compare func(context.Context, Change) Comparison
-	// Responses, if set, is shared with the other side of a comparison.
-	Responses *wasm.Responses
+	// Shared, if set, has the work of the other side of a comparison.
+	Shared *wasm.Shared
 }
 
 // Modules implements translators.Extender with a wasm.Host. Only one compiler may use it at a time.
@@ -128,7 +128,7 @@ func New(o Options) (*Modules, error) {
 	host, err := wasm.NewHost(wasm.Config{
 		Logger: o.Log, Trust: o.Trust, CacheDir: o.CacheDir, Poll: o.Poll, Validate: m.validateItems, SampleFor: m.sample,
 		Durable: o.Durable, Review: m.review, ShareLive: o.Review != nil && !o.HoldsOnlyWidening,
-		Rego: compileRego, Responses: o.Responses,
+		Rego: compileRego, Shared: o.Shared,
 		Changed: func() { m.stale.Store(true); m.wake() },
 	})
 	if err != nil {

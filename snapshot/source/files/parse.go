@@ -8,6 +8,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/snapshot/memo"
 )
 
 // fileContent is the decoded content of one file.
@@ -155,13 +156,38 @@ func (r *Reader) objects(doc []byte, source snapshot.Source, parent *snapshot.Ob
 	if r.Namespace != "" && parent == nil {
 		doc = api.WithDefaultNamespace(doc, r.Namespace)
 	}
-	objects, found := api.DecodeAll(doc, source, parent)
+	objects, found := decodeOnce(doc, source, parent)
 	if r.Validate != nil && len(objects) == 1 && parent == nil {
 		if errs := r.Validate(objects[0], doc); len(errs) > 0 {
 			return nil, append(found, errs...)
 		}
 	}
 	return objects, found
+}
+
+// decoded has objects without their Source.
+var decoded memo.Table[snapshot.Object]
+
+// decodeOnce is api.DecodeAll. In a comparison, the objects of equal documents share their content, but each has its own Source.
+func decodeOnce(doc []byte, source snapshot.Source, parent *snapshot.Object) ([]*snapshot.Object, []snapshot.Diagnostic) {
+	if parent != nil { // It supplies defaults.
+		return api.DecodeAll(doc, source, parent)
+	}
+	if o, isKnown := decoded.Load(doc); isKnown {
+		return []*snapshot.Object{withSource(o, source)}, nil
+	}
+	objects, found := api.DecodeAll(doc, source, nil)
+	if len(objects) == 1 && len(found) == 0 { // A diagnostic has a position.
+		content := *objects[0]
+		content.Source = snapshot.Source{}
+		decoded.Store(doc, content)
+	}
+	return objects, found
+}
+
+func withSource(o snapshot.Object, source snapshot.Source) *snapshot.Object {
+	o.Source = source
+	return &o
 }
 
 // hasOurObject reports whether the document defines an object that does not belong to another program.

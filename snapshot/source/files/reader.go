@@ -13,12 +13,15 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/snapshot/memo"
 )
 
 // Reader configures how files are read. The zero value is ready to use.
 type Reader struct {
 	// Exclude, if set, reports whether to ignore a file or directory. path is root or lies below it.
 	Exclude func(root, path string) bool
+	// Text, if set, returns the content of a file that the caller has read already, or nil. It is called concurrently.
+	Text func(name string) []byte
 	// Validate, if set, returns additional errors for an object that was decoded from doc. An object with errors is
 	// rejected. It is called concurrently.
 	Validate func(o *snapshot.Object, doc []byte) []snapshot.Diagnostic
@@ -41,6 +44,11 @@ const streamAbove = 16 << 20
 
 // file reads a file. before is its previous content or nil; it is returned if the file is unchanged.
 func (r *Reader) file(name string, named bool, before *fileContent) *fileContent {
+	if r.Text != nil {
+		if text := r.Text(name); text != nil {
+			return r.read(name, named, bytes.NewReader(text), before)
+		}
+	}
 	f, err := os.Open(name)
 	if err != nil {
 		return &fileContent{name: name, failed: unreadable(name, err)}
@@ -101,6 +109,7 @@ func readSmall(in io.Reader) (data []byte, whole bool, err error) {
 
 // stream reads a large file in memory proportional to the objects that it keeps.
 func (r *Reader) stream(c *fileContent, in io.Reader, before *fileContent) error {
+	defer memo.Pause()() // It would keep the objects that are dropped below.
 	var hash maphash.Hash
 	hash.SetSeed(seed)
 	known := before.documentsByText()

@@ -35,6 +35,7 @@ func compileBaseline(ctx context.Context, in *discover.Reader, basePolicies []st
 		}
 		baseConfig.Policies = func() *policies.Supply { return s }
 	}
+	defer sess.ShareResults()()
 	sides, err := sess.ReadRevisions(ctx, sess.Input.Baseline, paths)
 	if err != nil {
 		return nil, err

@@ -22,7 +22,6 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/manifest"
 )
 
 func diffCommand(sess *session.Session) *cobra.Command {
@@ -82,7 +81,7 @@ FILE contains credentials, so pipe it instead of saving it.`,
 			}
 			sess.Input.AssumeSecrets, sess.Input.KeepDeletions = widening, !widening
 			defer heap.CollectRarely()()
-			defer manifest.ShareConversions()()
+			defer sess.ShareResults()()
 			old, now, err := sess.PreviewRevisions(c.Context(), args)
 			if err != nil {
 				return err

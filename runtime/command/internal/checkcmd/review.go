@@ -15,7 +15,6 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/system/redact"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/manifest"
 )
 
 // reviewFlags are the flags that only review has.
@@ -52,7 +51,6 @@ otherwise 2 if an edit is not compared, a test is undecided, or missing input hi
 		PersistentPreRun: func(*cobra.Command, []string) {},
 		RunE: func(c *cobra.Command, paths []string) error {
 			defer heap.CollectRarely()()
-			defer manifest.ShareConversions()()
 			if len(paths) == 0 {
 				paths = []string{"."}
 			}

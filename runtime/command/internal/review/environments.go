@@ -66,6 +66,7 @@ func (r *reviewer) reviewEnvironments(ctx context.Context, layout *environment.L
 
 // reviewEnvironment returns a reviewer that has the report of one environment.
 func (r *reviewer) reviewEnvironment(ctx context.Context, e environment.Environment, stdin []byte) (*reviewer, error) {
+	defer r.sess.ShareResults()() // Otherwise, the memory would grow with each environment.
 	one, sides := r.forEnvironment(e)
 	one.sess.In = bytes.NewReader(stdin)
 	if err := one.review(ctx, sides); err != nil || e.Values == nil {

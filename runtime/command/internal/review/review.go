@@ -114,6 +114,7 @@ func (r *reviewer) run(ctx context.Context) error {
 	if err := r.loadRules(ctx); err != nil {
 		return err
 	}
+	defer r.sess.ShareResults()()
 	r.prepareInput(ctx)
 	r.loader = &discover.Loader{Options: r.Options.Options, Session: r.sess, Command: r.command, Repository: r.repository,
 		HasNamedPaths: r.command.Flags().NArg() > 0, BaseDir: r.base.Dir, InRepository: r.inRepository}

@@ -21,7 +21,6 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/source/kube"
-	"github.com/chancery-gateway/chancery/wasm"
 )
 
 // clusterTimeout bounds each request of --cluster.
@@ -160,9 +159,6 @@ func (sess *Session) ReadRevisions(ctx context.Context, revisions ...[]string) (
 	var sides []*snapshot.Snapshot
 	for _, r := range all {
 		sides = append(sides, r.Snapshot)
-	}
-	if len(sides) > 1 {
-		sess.responses = new(wasm.Responses)
 	}
 	heap.Expect(sess.Settings.Policies != "", sides...)
 	return all, nil

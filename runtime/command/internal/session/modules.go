@@ -13,7 +13,7 @@ import (
 
 // ModulesOnce returns the Wasm modules for a single compile: those in specs if there are any, or else the configured ones.
 func (sess *Session) ModulesOnce(specs ...wasm.Spec) (*modules.Modules, error) {
-	return load.ModulesOnce(sess.Settings, modules.Options{Specs: specs, Ask: sess.Input.Checking, LocalCopies: sess.bundledCopies(), Responses: sess.responses})
+	return load.ModulesOnce(sess.Settings, modules.Options{Specs: specs, Ask: sess.Input.Checking, LocalCopies: sess.bundledCopies(), Shared: sess.sharedWasm})
 }
 
 // LoadModules loads a snapshot's Wasm modules for a compile from scratch. The returned function closes them.

@@ -12,6 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/modules"
+	"github.com/chancery-gateway/chancery/snapshot/memo"
 	"github.com/chancery-gateway/chancery/wasm"
 )
 
@@ -29,8 +30,8 @@ type Session struct {
 
 	// Static is static.json of the last evaluation, if it was built for Envoy.
 	Static []byte
-	// responses is set if the command compares revisions.
-	responses *wasm.Responses
+	// sharedWasm is set during ShareResults, and is shared with the forks.
+	sharedWasm *wasm.Shared
 
 	// activePolicies returns the operator's policies; nil for none.
 	activePolicies func() *policies.Supply
@@ -53,7 +54,25 @@ func (sess *Session) Fork() *Session {
 	env := *sess.Env
 	env.Settings, env.Progress = new(*env.Settings), nil
 	return &Session{Env: &env, Input: sess.Input, Point: sess.Point, ChecksClassless: sess.ChecksClassless,
-		activePolicies: sess.activePolicies, regoNote: sess.regoNote}
+		activePolicies: sess.activePolicies, regoNote: sess.regoNote, sharedWasm: sess.sharedWasm}
+}
+
+// ShareResults makes the sides of a comparison compute equal pure results only once. The settings must be loaded, and end must be
+// called after the Wasm modules are closed. The end of a nested call releases only the results of that call.
+func (sess *Session) ShareResults() (end func()) {
+	if !sess.Settings.FastReconfigure {
+		return func() {}
+	}
+	endScope := memo.Begin()
+	if sess.sharedWasm != nil {
+		return endScope
+	}
+	sess.sharedWasm = new(wasm.Shared)
+	return func() {
+		endScope()
+		sess.sharedWasm.Close()
+		sess.sharedWasm = nil
+	}
 }
 
 // ReadingFiles builds a command with a session of its own, and adds the flags that select files.

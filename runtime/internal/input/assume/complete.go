@@ -3,6 +3,7 @@
 package assume
 
 import (
+	"bytes"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -157,7 +158,7 @@ func (r *Revision) assumedServices(s, routes *snapshot.Snapshot) (put []*snapsho
 	}
 	ports, isUsed := map[snapshot.Ref][]string{}, map[snapshot.Ref]bool{}
 	for _, source := range sources {
-		for _, to := range referencesOf(source, backendKinds) {
+		for _, to := range backendReferences(source, routes) {
 			if to.To.GroupKind() == snapshot.KindService && to.Port != "" && objects.Get(s, to.To) == nil {
 				ports[to.To] = append(ports[to.To], to.Port)
 				isUsed[to.To] = isUsed[to.To] || source == routes
@@ -175,10 +176,17 @@ func (r *Revision) assumedServices(s, routes *snapshot.Snapshot) (put []*snapsho
 	return put
 }
 
-func referencesOf(s *snapshot.Snapshot, kinds []snapshot.GroupKind) (all []references.Reference) {
-	for _, kind := range kinds {
-		for o := range s.List(kind) {
-			all = append(all, references.Of(o)...)
+// backendReferences returns the references of the routes in a source. If that is not own, it skips the routes that own has too.
+func backendReferences(source, own *snapshot.Snapshot) (all []references.Reference) {
+	isRepeated := func(o *snapshot.Object) bool {
+		twin := objects.Get(own, o.Ref)
+		return twin != nil && bytes.Equal(twin.Raw, o.Raw)
+	}
+	for _, kind := range backendKinds {
+		for o := range source.List(kind) {
+			if source == own || !isRepeated(o) {
+				all = append(all, references.Of(o)...)
+			}
 		}
 	}
 	return all

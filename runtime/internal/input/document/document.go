@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/snapshot/memo"
 )
 
 // clusterKinds are the cluster-scoped kinds that affect routing, and other common ones. kustomize has a longer list, but that is not
@@ -31,10 +32,14 @@ type Header struct {
 	} `json:"metadata"`
 }
 
-// HeaderOf returns as much of a document's header as is valid.
-func HeaderOf(doc manifest.Document) (h Header) {
-	_ = json.Unmarshal(doc.JSON, &h) // the reader reports an invalid object
-	return h
+var headers memo.Table[Header]
+
+// HeaderOf returns as much of a document's header as is valid. The caller must not change its maps or its list.
+func HeaderOf(doc manifest.Document) Header {
+	return headers.Get(doc.JSON, func() (h Header) {
+		_ = json.Unmarshal(doc.JSON, &h) // the reader reports an invalid object
+		return h
+	})
 }
 
 // GroupKind returns the kind of the object. A legacy group, such as extensions, becomes the current one, as in a snapshot.

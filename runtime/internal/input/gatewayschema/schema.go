@@ -27,6 +27,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/memo"
 )
 
 var codeInvalid = snapshot.Unreadable.Code("CH-API-012", "Gateway API object violates its CRD",
@@ -49,10 +50,15 @@ var validators = sync.OnceValue(func() map[string]func() (*validator, error) {
 	return all
 })
 
+var validDocuments memo.Table[struct{}]
+
 // Validate returns the errors for which an API server would reject o, which was decoded from doc. It returns nil for other
 // API groups, and for objects that an API server has already accepted, which have a UID.
 func Validate(o *snapshot.Object, doc []byte) []snapshot.Diagnostic {
 	if !isUnstored(o) {
+		return nil
+	}
+	if _, hasPassed := validDocuments.Load(doc); hasPassed {
 		return nil
 	}
 	errs, err := validate(o, doc)
@@ -60,6 +66,7 @@ func Validate(o *snapshot.Object, doc []byte) []snapshot.Diagnostic {
 		errs = append(errs, field.InternalError(nil, err))
 	}
 	if len(errs) == 0 {
+		validDocuments.Store(doc, struct{}{})
 		return nil
 	}
 	document := string(o.Raw)
@@ -80,6 +87,7 @@ func isUnstored(o *snapshot.Object) bool {
 }
 
 // WithDefaults returns the JSON of an object with the defaults that an API server would fill in from a Gateway API CRD.
+// The caller must not change it.
 func WithDefaults(o *snapshot.Object) []byte {
 	if !isUnstored(o) || o.Parent != nil { // A generated object gets no defaults in a cluster either.
 		return o.Raw
@@ -88,7 +96,7 @@ func WithDefaults(o *snapshot.Object) []byte {
 	if err != nil {
 		return o.Raw // Validate reports the error.
 	}
-	return fillDefaults(o.Raw, v.structural)
+	return v.defaulted.Get(o.Raw, func() []byte { return fillDefaults(o.Raw, v.structural) })
 }
 
 // quotedPath matches the errors of oneOf and anyOf, which name their field only in the message.
@@ -118,6 +126,7 @@ type validator struct {
 	openAPI    validation.SchemaValidator
 	precheck   func(any) bool
 	rules      *ruleTree
+	defaulted  memo.Table[[]byte]
 }
 
 func load(file string) (*validator, error) {

@@ -2,12 +2,38 @@ package wasm
 
 import (
 	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/memo"
 )
 
+func newShared(t *testing.T) *Shared {
+	shared := new(Shared)
+	t.Cleanup(shared.Close)
+	t.Cleanup(memo.Begin())
+	return shared
+}
+
+func TestSharedCodeIsCompiledOnceAndOutlivesItsHost(t *testing.T) {
+	shared := newShared(t)
+	var codes []*code
+	for _, unit := range []string{"a", "b"} {
+		h := newTestHost(t, func(c *Config) { c.Shared = shared })
+		applyOne(t, h, Spec{Name: "one", Source: &memorySource{module: guest{Answer: setHeader("set")}.Bytes()}, Grant: grantAll()})
+		if got := note(t, runOne(h, unitOf("u", unit))); got != "set" {
+			t.Errorf("the host of unit %s gives %q", unit, got)
+		}
+		codes = append(codes, h.histories["one"].live.code)
+		h.Close()
+	}
+	if codes[0] != codes[1] {
+		t.Error("the second host has compiled the module again")
+	}
+}
+
 func TestHostsShareOnlyTheResponsesOfEqualCalls(t *testing.T) {
-	responses := new(Responses)
+	shared := newShared(t)
 	host := func(module []byte) *Host {
-		h := newTestHost(t, func(c *Config) { c.Responses = responses })
+		h := newTestHost(t, func(c *Config) { c.Shared = shared })
 		applyOne(t, h, Spec{Name: "one", Source: &memorySource{module: module}, Grant: grantAll()})
 		return h
 	}
@@ -26,8 +52,9 @@ func TestHostsShareOnlyTheResponsesOfEqualCalls(t *testing.T) {
 }
 
 func TestSharedResponsesDoNotHideAModulesState(t *testing.T) {
+	shared := newShared(t)
 	h := newTestHost(t, func(c *Config) {
-		c.Responses, c.Sample = new(Responses), sampleOf(unitOf("u", "a"), unitOf("v", "b"))
+		c.Shared, c.Sample = shared, sampleOf(unitOf("u", "a"), unitOf("v", "b"))
 	})
 	if s := applyOne(t, h, Spec{Name: "one", Source: &memorySource{module: counting(testManifest())}, Grant: grantAll()}); s.Live != nil {
 		t.Error("a module with state was promoted")
