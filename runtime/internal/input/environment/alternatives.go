@@ -29,12 +29,13 @@ func fork(a, b string) (string, string) {
 // add finds the alternatives of one side. Across the sides, a moved file would look like one.
 // With byDestination, the targets for different clusters are separated later.
 func (all alternatives) add(targets []*target, byDestination bool) {
-	for i, a := range targets {
+	earlier := overlaps{}
+	for _, a := range targets {
 		defined := map[snapshot.Ref]bool{}
 		for _, o := range a.objects {
 			defined[o] = o.Name != "" && o.GroupKind() != snapshot.KindNamespace
 		}
-		for _, b := range targets[:i] {
+		for b := range earlier.add(a, defined) {
 			if byDestination && deployApart(a, b) {
 				continue
 			}
@@ -46,6 +47,32 @@ func (all alternatives) add(targets []*target, byDestination bool) {
 			}
 		}
 	}
+}
+
+// overlaps lists targets by their objects and files. Only targets with one in common can be alternatives, so a repository with a
+// directory for each application need not compare all pairs.
+type overlaps map[any][]*target
+
+// add lists a target, and returns the earlier ones that overlap it.
+func (byPart overlaps) add(t *target, defined map[snapshot.Ref]bool) map[*target]bool {
+	parts := map[any]bool{}
+	for o, counts := range defined {
+		parts[o] = counts
+	}
+	for _, file := range slices.Concat(slices.Collect(maps.Keys(t.files)), t.routeFiles, []string{t.index}) {
+		parts[file] = file != ""
+	}
+	found := map[*target]bool{}
+	for part, counts := range parts {
+		if !counts {
+			continue
+		}
+		for _, other := range byPart[part] {
+			found[other] = true
+		}
+		byPart[part] = append(byPart[part], t)
+	}
+	return found
 }
 
 func areAlternatives(a, b *target, definedByA map[snapshot.Ref]bool) bool {
