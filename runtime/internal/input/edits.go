@@ -29,7 +29,8 @@ func UndeployedEdits(old, now *Revision, used map[string]helm.References, releas
 }
 
 func (r *Revision) tree() *classify.Tree {
-	return &classify.Tree{Paths: r.Paths, IsFollowed: r.IsFollowed(), Root: r.root, Rendered: r.rendered, Excludes: r.excludes, Gaps: r.Gaps}
+	return &classify.Tree{Paths: r.Paths, IsFollowed: r.IsFollowed(), Root: r.root, Rendered: r.rendered, Excludes: r.excludes, Gaps: r.Gaps,
+		Texts: r.options.Texts}
 }
 
 // RenderedFiles returns the real paths of the files that --follow or -k has used.

@@ -55,6 +55,8 @@ type Options struct {
 	IsPart bool
 	// IsReview is set if a YAML file that is not a manifest touches a gap only through its routing keys.
 	IsReview bool
+	// Texts need not be read again.
+	Texts find.Texts
 	// KeepUnused is files.Reader.KeepUnused.
 	KeepUnused bool
 	// Cluster, if set, supplies the objects over which the files are laid.
@@ -161,6 +163,7 @@ type Revision struct {
 func (o Options) Reader() (*files.Reader, error) {
 	exclude, err := find.Excluder(o.Exclude)
 	r := &files.Reader{Exclude: exclude, Validate: gatewayschema.Validate, Unrendered: o.Preview, KeepUnused: o.KeepUnused, Namespace: o.DefaultNamespace}
+	r.Text = o.Texts.Lookup()
 	if o.SkipsLink != nil {
 		r.Exclude = func(root, path string) bool {
 			isExcluded := exclude != nil && exclude(root, path)

@@ -75,7 +75,7 @@ func (r *Reader) walk(roots []string) *listing {
 		case !l.excluded(root):
 			l.named[root] = true
 			l.dirs[filepath.Dir(root)] = true // a watch of the file itself would end when an editor replaces it
-			l.file(root, info)
+			l.file(root, info, realDirOf(root))
 		}
 	}
 	return l
@@ -135,20 +135,30 @@ func (l *listing) dir(name string, ancestors []string) {
 		case info.IsDir():
 			l.dir(path, append(slices.Clip(ancestors), resolved))
 		case !hasManifestExtension(path):
+		case e.Type().IsRegular() && info.Mode().IsRegular(): // It is not a symlink, so it need not be resolved.
+			l.file(path, info, resolved)
 		case info.Mode().IsRegular():
-			l.file(path, info)
+			l.file(path, info, realDirOf(path))
 		default:
 			l.failed[path] = errIrregular
 		}
 	}
 }
 
-// file lists a file. If it is a symlink, the directory of its target is watched too.
-func (l *listing) file(path string, info fs.FileInfo) {
+// file lists a file. If its path has a symlink, realDir, the directory of the target, is watched too.
+func (l *listing) file(path string, info fs.FileInfo, realDir string) {
 	l.files[path] = fileStamp{size: info.Size(), mod: info.ModTime(), inode: inode(info)}
-	if resolved, err := filepath.EvalSymlinks(path); err == nil && filepath.Dir(resolved) != filepath.Dir(path) {
-		l.dirs[filepath.Dir(resolved)] = true
+	if realDir != filepath.Dir(path) {
+		l.dirs[realDir] = true
 	}
+}
+
+// realDirOf returns the directory of a file after its symlinks are resolved, or as it is written if that fails.
+func realDirOf(path string) string {
+	if resolved, err := filepath.EvalSymlinks(path); err == nil {
+		return filepath.Dir(resolved)
+	}
+	return filepath.Dir(path)
 }
 
 func hasManifestExtension(path string) bool {

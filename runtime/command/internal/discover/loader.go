@@ -103,6 +103,7 @@ func (l *Loader) findEnvironments(ctx context.Context) (layout *environment.Layo
 		return nil, cli.Usage("%w", err)
 	}
 	l.unrendered = layout.Unrendered
+	l.Session.Input.Texts = layout.Texts
 	if layout.Environments == nil {
 		return nil, follow.Set(configured)
 	}
@@ -142,7 +143,7 @@ func (l *Loader) followsByDefault() bool {
 	// An overlay that only names ../base has no route as written. Unlike -k, --follow renders it without downloads.
 	isPlain := func(path string) bool { return files.KustomizationFile(path) == "" }
 	areOverlays := !l.Session.Input.Kustomize && !slices.ContainsFunc(paths, isPlain)
-	return areOverlays || find.HasDeployer(paths)
+	return areOverlays || find.HasDeployer(paths, l.Session.Input.Texts)
 }
 
 // decidingPaths returns the paths that decide how all are read. The base decides, so that a change cannot turn rendering off.

@@ -26,7 +26,6 @@ import (
 
 var (
 	deployableFile = regexp.MustCompile(`(?i)\.ya?ml(\.\w+)?$|\.(gotmpl|tpl|tmpl|j2)$|values.*\.json$`)
-	neverDeployed  = regexp.MustCompile(`^(\.git(hub|lab.*)?|node_modules)$|\.md\.gotmpl$`)
 	helmfileName   = regexp.MustCompile(`helmfile[^/]*$|helmfile\.d/[^/]*$|\.gotmpl$`)
 	helmfileKey    = regexp.MustCompile(`(?ms)^releases:.*\bchart:`)
 	// otherToolKey matches route tests, OpenAPI documents and the configuration of Alertmanager, whose keys resemble those of values.
@@ -54,6 +53,8 @@ type Tree struct {
 	Gaps     []gap.Gap
 	// UsedValues has, by the real path of a values file that no environment deploys, the values that its chart uses.
 	UsedValues map[string]helm.References
+	// Texts need not be read again.
+	Texts find.Texts
 }
 
 // EditedFiles returns the gaps for the edits of files that can configure a route, but that nothing has rendered.
@@ -75,7 +76,10 @@ func UndeployedEdits(old, now *Tree) []gap.Gap {
 }
 
 // IsNeverDeployed reports whether a file or directory of that name belongs to a tool such as git.
-func IsNeverDeployed(name string) bool { return neverDeployed.MatchString(name) }
+func IsNeverDeployed(name string) bool {
+	isToolDir := name == ".git" || name == ".github" || name == "node_modules"
+	return isToolDir || strings.HasPrefix(name, ".gitlab") || strings.HasSuffix(name, ".md.gotmpl")
+}
 
 // editedFiles calls gapsOf for each edited file that a side has not accounted for.
 func editedFiles(old, now *Tree, gapsOf func(was, is sourceFile) []gap.Gap) (gaps []gap.Gap) {
@@ -113,6 +117,9 @@ type sourceFile struct {
 func (f sourceFile) isAccountedFor() bool { return f.path == "" || f.isCovered }
 
 func (f *sourceFile) read() {
+	if f.text != nil {
+		return
+	}
 	if info, err := os.Stat(f.path); err == nil && info.Mode().IsRegular() && info.Size() <= manifest.MaxFile {
 		f.text, _ = os.ReadFile(f.path) // The reader reports an unreadable file.
 	}
@@ -131,8 +138,10 @@ func (r *Tree) deployableFiles() map[string]sourceFile {
 		}
 	}
 	found := map[string]sourceFile{}
+	repository := []string{find.RealPath(r.Root)}
 	for _, root := range r.Paths {
 		root = filepath.Clean(root)
+		realRoot := find.RealPath(root)
 		start := root
 		if find.IsDirectory(root) {
 			start += string(filepath.Separator) // The root can be a link.
@@ -141,7 +150,7 @@ func (r *Tree) deployableFiles() map[string]sourceFile {
 			if err != nil {
 				return nil
 			}
-			isSkipped := neverDeployed.MatchString(entry.Name()) || r.Excludes(root, path)
+			isSkipped := IsNeverDeployed(entry.Name()) || r.Excludes(root, path)
 			if entry.IsDir() && isSkipped && path != start {
 				return fs.SkipDir
 			}
@@ -152,12 +161,17 @@ func (r *Tree) deployableFiles() map[string]sourceFile {
 				return nil
 			}
 			name, _ := filepath.Rel(root, path) // path is root or lies below it
-			resolved := find.RealPath(path)
-			if r.IsFollowed && !find.HasAnyPrefix(resolved, []string{find.RealPath(r.Root)}) { // --follow reads no link out of the repository.
+			// The walk enters no link, so only the file itself can be one.
+			resolved := filepath.Join(realRoot, name)
+			if !entry.Type().IsRegular() {
+				resolved = find.RealPath(path)
+			}
+			if r.IsFollowed && !find.HasAnyPrefix(resolved, repository) { // --follow reads no link out of the repository.
 				return nil
 			}
 			f := sourceFile{path: path, hiddenDir: hiddenDirOf(name), isCovered: r.Rendered[resolved] || find.HasAnyPrefix(resolved, covered)}
 			f.used = r.UsedValues[resolved]
+			f.text = r.Texts[resolved]
 			for found[name].path != "" { // Another path has a file of the same name.
 				name += "+"
 			}

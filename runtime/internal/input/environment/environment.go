@@ -13,6 +13,7 @@ import (
 	"slices"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/input/classify"
+	"github.com/chancery-gateway/chancery/runtime/internal/input/find"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gitops"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/helm"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -66,6 +67,8 @@ type Layout struct {
 	Undeployed []Environment
 	// UsedValues is classify.Tree.UsedValues.
 	UsedValues map[string]helm.References
+	// Texts has the files of both sides that the search has read.
+	Texts find.Texts
 }
 
 // Find returns the environments of the paths.
@@ -75,7 +78,7 @@ func Find(ctx context.Context, o Options) (*Layout, error) {
 	if len(o.Values) > 0 && !slices.ContainsFunc(head.targets, (*target).isChart) {
 		return nil, errors.New("--values needs a chart, but the paths have no Chart.yaml; pass the chart's directory as PATH")
 	}
-	layout := &Layout{Rendered: map[string]bool{}}
+	layout := &Layout{Rendered: map[string]bool{}, Texts: textsOf(trees)}
 	// The base decides, so that a change cannot turn the search off.
 	if !slices.ContainsFunc(o.Paths, func(path string) bool { return !base.deploysItself(path) }) {
 		return layout, nil
@@ -143,6 +146,18 @@ func (t *tree) unrenderedRoutes(rendered map[string]bool) []string {
 
 // routeKindLine finds a route in a template, or one of another gateway's kind.
 var routeKindLine = regexp.MustCompile(`(?m)^kind: *"?(\w*Route|Ingress|(TCP)?Mapping)\b`)
+
+func textsOf(trees []*tree) find.Texts {
+	texts := find.Texts{}
+	for _, t := range trees {
+		for path, f := range t.parsed {
+			if t.isRegular(path) && f.err == nil {
+				texts[filepath.Join(t.root, t.resolved(path))] = f.text
+			}
+		}
+	}
+	return texts
+}
 
 func newTrees(o Options) []*tree {
 	if o.OnlyHead {

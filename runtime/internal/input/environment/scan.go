@@ -43,6 +43,8 @@ type tree struct {
 	// parsed caches read, and realPaths caches resolved.
 	parsed    map[string]*file
 	realPaths map[string]string
+	// regularFiles has the result of resolved for the listed files that are not links. Those need no further system calls.
+	regularFiles map[string]string
 	// routesIn counts, for each directory, the definitions of a route in its plain files.
 	routesIn map[string]map[snapshot.Ref]int
 }
@@ -59,6 +61,7 @@ func newTree(o Options, side int, base *tree) *tree {
 	t := &tree{Options: o, side: side, root: o.Follower.Root(side), base: base,
 		packages: map[string]bool{}, consumed: map[string]bool{}, parsed: map[string]*file{}, routesIn: map[string]map[snapshot.Ref]int{}}
 	t.realPaths = map[string]string{}
+	t.regularFiles = map[string]string{}
 	for _, path := range o.Paths {
 		if t.isDir(path) {
 			t.scan(path, path, nil)
@@ -69,18 +72,29 @@ func newTree(o Options, side int, base *tree) *tree {
 	return t
 }
 
+func (t *tree) isRegular(path string) bool { return t.regularFiles[path] != "" }
+
 func (t *tree) has(path string) bool {
+	if t.isRegular(path) {
+		return true
+	}
 	_, err := os.Lstat(filepath.Join(t.root, path))
 	return err == nil
 }
 
 func (t *tree) isDir(path string) bool {
+	if t.isRegular(path) {
+		return false
+	}
 	info, err := os.Stat(filepath.Join(t.root, path))
 	return err == nil && info.IsDir()
 }
 
 // resolved returns a path without its links. The result is not local if the path is missing or leaves the repository.
 func (t *tree) resolved(path string) string {
+	if t.isRegular(path) {
+		return t.regularFiles[path]
+	}
 	if known, isCached := t.realPaths[path]; isCached {
 		return known
 	}
@@ -94,7 +108,11 @@ func (t *tree) read(path string) *file {
 		return f
 	}
 	f := &file{}
-	f.text, f.err = t.Follower.ReadFile(t.side, path)
+	if t.isRegular(path) {
+		f.text, f.err = t.Follower.ReadResolved(t.side, t.resolved(path))
+	} else {
+		f.text, f.err = t.Follower.ReadFile(t.side, path)
+	}
 	if bytes.Contains(f.text, []byte("kind")) {
 		f.docs = manifest.Documents(path, document.WithoutSchemas(f.text))
 	}
@@ -131,7 +149,11 @@ func (t *tree) scan(start, dir string, parents []string) {
 	var manifests []string
 	entries, _ := os.ReadDir(filepath.Join(t.root, dir)) // An unreadable directory is not in git.
 	for _, entry := range entries {
-		switch path := filepath.Join(dir, entry.Name()); {
+		path := filepath.Join(dir, entry.Name())
+		if entry.Type().IsRegular() {
+			t.regularFiles[path] = filepath.Join(resolved, entry.Name())
+		}
+		switch {
 		case t.Excludes(start, path), t.belongsToTool(path), t.skipsLink(path):
 		case t.isModuleTestData(path):
 			t.hasModuleTests = true
@@ -158,7 +180,7 @@ func (t *tree) isModuleTestData(path string) bool {
 
 func (t *tree) skipsLink(path string) bool {
 	skips := t.Follower.Input.SkipsLink
-	return skips != nil && skips(filepath.Join(t.root, path))
+	return skips != nil && !t.isRegular(path) && skips(filepath.Join(t.root, path))
 }
 
 // belongsToTool includes a hidden directory or a clone that only the working tree has.

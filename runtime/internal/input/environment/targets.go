@@ -3,6 +3,7 @@ package environment
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"slices"
@@ -168,7 +169,7 @@ func (t *tree) inspect(ctx context.Context, k *target) error {
 	}
 	parts := []any{k.sources}
 	for _, path := range slices.Sorted(maps.Keys(k.files)) {
-		parts = append(parts, path, t.read(path).text)
+		parts = append(parts, path, fmt.Sprintf("%x", sha256.Sum256(t.read(path).text)))
 	}
 	k.digest = plain.Digest(parts...)
 	if k.needsRendering || k.isChart() || slices.ContainsFunc(k.objects, isDeployer) {

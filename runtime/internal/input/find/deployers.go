@@ -46,13 +46,18 @@ func SourcesOf(spec plain.Object) []any {
 }
 
 // HasDeployer reports whether a file in the paths has a Flux Kustomization or HelmRelease, or an Application or ApplicationSet.
-func HasDeployer(paths []string) bool {
+func HasDeployer(paths []string, known Texts) bool {
 	isDeployer := func(doc manifest.Document) bool {
 		kind := document.HeaderOf(doc).GroupKind()
 		return IsRelease(kind) || kind == KindKustomization
 	}
+	groups := []string{".toolkit.fluxcd.io/", "argoproj.io/"}
+	textOf := known.Lookup()
 	return slices.ContainsFunc(files.List(paths), func(file string) bool {
-		return slices.ContainsFunc(DocumentsWith(file, ".toolkit.fluxcd.io/", "argoproj.io/"), isDeployer)
+		if text := textOf(file); text != nil && !containsAny(text, groups) {
+			return false
+		}
+		return slices.ContainsFunc(DocumentsWith(file, groups...), isDeployer)
 	})
 }
 

@@ -58,10 +58,14 @@ func DocumentsWith(name string, texts ...string) []manifest.Document {
 		return nil
 	}
 	data, _ := os.ReadFile(name)
-	if slices.ContainsFunc(texts, func(text string) bool { return bytes.Contains(data, []byte(text)) }) {
+	if containsAny(data, texts) {
 		return manifest.Documents(name, data)
 	}
 	return nil
+}
+
+func containsAny(data []byte, texts []string) bool {
+	return slices.ContainsFunc(texts, func(text string) bool { return bytes.Contains(data, []byte(text)) })
 }
 
 // RealPath returns the absolute path without symbolic links, or the path itself if it does not exist.

@@ -278,6 +278,11 @@ func (r *repository) readFile(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	return r.readResolved(path, resolved)
+}
+
+// readResolved reads a file of the repository, given its path with and without links.
+func (r *repository) readResolved(path, resolved string) ([]byte, error) {
 	if info, err := os.Stat(resolved); err != nil || !info.Mode().IsRegular() || info.Size() > manifest.MaxFile {
 		return nil, fmt.Errorf("%s is not a regular file of at most %d MiB", relative(r.root, path), manifest.MaxFile>>20)
 	}

@@ -54,6 +54,16 @@ func (f *Follower) ReadFile(revision int, path string) ([]byte, error) {
 	return r.readFile(filepath.Join(r.root, path))
 }
 
+// ReadResolved is ReadFile for a path that is known to have no link.
+func (f *Follower) ReadResolved(revision int, path string) ([]byte, error) {
+	r := f.repositories[revision]
+	file := filepath.Join(r.root, path)
+	if !r.contains(file) {
+		return r.readFile(file) // It reports the error.
+	}
+	return r.readResolved(file, file)
+}
+
 // Root returns the real path of a revision's repository.
 func (f *Follower) Root(revision int) string { return f.repositories[revision].root }
 
