@@ -37,6 +37,9 @@ func (c *Comparison) Diff(allowNewRoutes bool) access.Report {
 	isUnknown := func(route snapshot.Ref) bool { return c.old.untranslated[route] && !c.served[route] }
 	comparer := &access.Comparer{AllowNewRoutes: allowNewRoutes, MayBeSameBackend: c.sameBackend(), HasUnknownResponse: isUnknown,
 		LosesServiceGuard: c.losesServiceGuard}
+	if c.now.skipsEqualRoutes {
+		comparer.Routes = &c.routes
+	}
 	r := comparer.Diff(c.old.compared, c.now.compared, c.now.Admitter.Tenant)
 	if c.scope.EveryGateway && c.now.coverage.adoptsAllRoutes() {
 		r.Changes = slices.DeleteFunc(r.Changes, access.Change.ExposesProbe) // Other gateways have none.

@@ -54,7 +54,7 @@ func (c *Comparison) ChangedRoutes() []RouteChange {
 			removed = append(removed, RouteChange{Change: compare.Removed, Object: ref, Hosts: hostnames.Of(was)})
 		case was == nil:
 			added = append(added, RouteChange{Change: compare.Added, Object: ref, Hosts: hostnames.Of(is), DeletedClass: deletedClass})
-		case deletedClass.Name != "" || !hasSameSpec(was, is) || !behaveAlike(before, after, hasSameSettings):
+		case deletedClass.Name != "" || !hasSameSpec(was, is) || !behaveAlike(before, after, &c.routes, hasSameSettings):
 			lost := lostHosts(was, is)
 			if !c.partial[ref] { // Its own gateway may still serve the matches.
 				lost = append(lost, lostMatches(before, after)...)
@@ -117,8 +117,7 @@ func hasSameSpec(a, b *snapshot.Object) bool {
 }
 
 // behaveAlike ignores where the settings of the routes come from, as when their RoutePolicy gets another name.
-func behaveAlike(before, after map[*ir.Route]bool, hasSameSettings func(was, is *ir.Route) bool) bool {
-	var comparer ir.RouteComparer
+func behaveAlike(before, after map[*ir.Route]bool, comparer *ir.RouteComparer, hasSameSettings func(was, is *ir.Route) bool) bool {
 	// Describing the settings is slow, and would be wasted on the other copies of an unchanged route.
 	if includesRoutes(before, after, comparer.Equal) && includesRoutes(after, before, comparer.Equal) {
 		return true

@@ -21,6 +21,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/source/kube"
+	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
 )
 
@@ -51,6 +52,8 @@ type Comparison struct {
 	isUnreadValue map[fieldOf]bool
 	// notes are the edits of other products' objects that are outside the scope.
 	notes []snapshot.Diagnostic
+	// routes is shared by the comparisons of access, settings and route objects.
+	routes ir.RouteComparer
 	// removals returns the requests that the routes of the old side no longer receive.
 	removals func() []access.Removal
 	// Touched are the edits that are not compared, and the gaps that the edit changes or can affect. Their messages name the edit.

@@ -36,6 +36,8 @@ type Options struct {
 	AssumeSecrets bool
 	// AssumesDefaultCertificate is set if Compile uses a default certificate that FrontEnd lacks.
 	AssumesDefaultCertificate bool
+	// SkipsEqualRoutes lets a comparison of access leave out the hosts that an edit cannot affect.
+	SkipsEqualRoutes bool
 }
 
 // Result is the result for one revision. Its Diagnostics include the gaps.
@@ -52,6 +54,7 @@ type Result struct {
 	moduleKinds         []snapshot.GroupKind
 	compilerDiagnostics []snapshot.Diagnostic
 	moduleUsage         ModuleUsage
+	skipsEqualRoutes    bool
 
 	coverage      *coverageCounter
 	externalNames bool
@@ -100,6 +103,7 @@ func Evaluate(in *input.Revision, o Options) (*Result, error) {
 	r.written, r.translated = sync.OnceValue(r.indexWritten), sync.OnceValue(r.translatedObjects)
 	r.moduleUsage, r.included = o.ModuleUsage(), sync.OnceValue(r.includedObjects)
 	r.compile, r.moduleKinds, r.namedPorts = o.Compile, o.ModuleKinds(), map[string]bool{}
+	r.skipsEqualRoutes = o.SkipsEqualRoutes
 	r.compilerDiagnostics, r.Diagnostics = r.Diagnostics, slices.Clone(r.Diagnostics)
 	r.Program = r.withNamedPorts(r.Program)
 	r.findGaps()

@@ -15,7 +15,7 @@ import (
 
 // ChangedSettings compares the effective settings of the two sides, including those of the partial routes.
 func (c *Comparison) ChangedSettings() []plan.Change {
-	changes := plan.CompareAdopted(c.old.compared, c.now.compared, c.old.controllers(), c.now.controllers())
+	changes := plan.CompareAdopted(c.old.compared, c.now.compared, c.old.controllers(), c.now.controllers(), &c.routes)
 	changes = plan.Without(changes, c.now.Input.Unrendered)
 	plan.NameTeams(changes, c.now.Admitter.Tenant)
 	return changes

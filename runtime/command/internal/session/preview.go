@@ -81,7 +81,7 @@ func (sess *Session) Preview(ctx context.Context, c evaluate.Config, in *input.R
 		return r, sess.admitter.Load(), err
 	}
 	return preview.Evaluate(in, preview.Options{Compile: compile, FrontEnd: front, Knative: sess.Settings.Knative,
-		ExternalNames: sess.Settings.ExternalNameBackends, AssumeSecrets: sess.Input.AssumeSecrets,
+		ExternalNames: sess.Settings.ExternalNameBackends, AssumeSecrets: sess.Input.AssumeSecrets, SkipsEqualRoutes: sess.Settings.FastReconfigure,
 		ModuleKinds:               func() []snapshot.GroupKind { return moduleKinds },
 		ModuleUsage:               func() preview.ModuleUsage { return usage },
 		AssumesDefaultCertificate: c.Settings.DefaultCertificate != configured})

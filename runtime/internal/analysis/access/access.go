@@ -85,6 +85,8 @@ type Comparer struct {
 	// LosesServiceGuard, if set, reports whether another gateway may guard the Service of a baseline cluster more strictly than that of
 	// a next one. A switch between them then counts, although both are in one blue-green group.
 	LosesServiceGuard func(from, to *ir.Cluster) bool
+	// Routes, if set, also skips the virtual hosts whose routes are equal by content. The programs of two compilers share no pointers.
+	Routes *ir.RouteComparer
 	// Stop, if set, can end a comparison early. The result is then incomplete, so it must not decide about access.
 	Stop Stopper
 	// Tables counts the pairs of route tables that were compared and not found in the cache.
@@ -114,12 +116,14 @@ func (c *Comparer) Compare(base, next *ir.Program) []Widening {
 
 	var out []Widening
 	credentials, backends := strength.NewCredentials(base, next), changedBackends(base, next)
+	equal := newEqualHosts(base, next, c.Routes)
 	// A listener that only the baseline has cannot widen access.
 	for _, l := range next.Listeners {
 		was := side{program: base, listener: counterpart(base, l), patches: c.patches.base}
 		now := side{program: next, listener: l, patches: c.patches.next}
 		for _, conn := range connections(was, now) {
 			conn.newCredentials, conn.changedBackends = credentials, backends
+			conn.equalHosts = equal
 			c.compareChains(conn)
 			c.patches.checkUnrouted(conn)
 			conn.removal = c.removal

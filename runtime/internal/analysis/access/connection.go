@@ -30,6 +30,8 @@ type connection struct {
 	// changedBackends and sameChainGuards are the results of changedBackends and keepsChainGuards.
 	changedBackends map[string]bool
 	sameChainGuards bool
+	// equalHosts is nil if routes are compared by their pointers.
+	equalHosts *equalHosts
 	// removal, detailed and policyChanges are the modes of the Comparer.
 	removal       *removalSearch
 	detailed      bool

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"maps"
@@ -57,7 +58,10 @@ func followAliases(c *ir.Cluster, objects *snapshot.Snapshot) *ir.Cluster {
 func withOtherPods(c *ir.Cluster, objects, base *snapshot.Snapshot) *ir.Cluster {
 	old, oldSpec := serviceOf(c, base)
 	now, spec := serviceOf(c, objects)
-	if old == nil || now == nil || old == now {
+	if old == nil || now == nil {
+		return c
+	}
+	if hasSameText := old.Raw != nil && bytes.Equal(old.Raw, now.Raw); old == now || hasSameText {
 		return c
 	}
 	port := servicePort(c)

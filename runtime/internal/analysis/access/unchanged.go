@@ -2,6 +2,7 @@ package access
 
 import (
 	"cmp"
+	"reflect"
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
@@ -11,7 +12,8 @@ import (
 )
 
 // This file leaves out the hosts that an edit cannot affect. A request cannot widen if both programs give it the same filter chain,
-// the same routes in the same order, and the same backends. Routes count as the same only if their pointers are equal.
+// the same routes in the same order, and the same backends. Routes count as the same if their pointers are equal, or as
+// equalHosts describes.
 
 // changedBackends returns the names of the clusters that lead elsewhere in the two programs, or that only one of them has.
 func changedBackends(base, next *ir.Program) map[string]bool {
@@ -52,8 +54,54 @@ func (c *connection) hasChangedBackend(r *ir.Route) bool {
 
 // isUnchanged reports whether two virtual hosts handle every request alike. was may be nil.
 func (c *connection) isUnchanged(was, now *ir.VirtualHost) bool {
-	sameRoutes := was != nil && was.Name == now.Name && slices.Equal(was.Domains, now.Domains) && ir.SameNodes(was.Routes, now.Routes)
-	return c.sameChainGuards && sameRoutes && !slices.ContainsFunc(now.Routes, c.hasChangedBackend)
+	if was == nil || !c.sameChainGuards {
+		return false
+	}
+	return c.hasSameRoutes(was, now) && !slices.ContainsFunc(now.Routes, c.hasChangedBackend)
+}
+
+func (c *connection) hasSameRoutes(was, now *ir.VirtualHost) bool {
+	if c.equalHosts != nil {
+		return c.equalHosts.has(was, now)
+	}
+	return hasSameNames(was, now) && ir.SameNodes(was.Routes, now.Routes)
+}
+
+func hasSameNames(was, now *ir.VirtualHost) bool {
+	return was.Name == now.Name && slices.Equal(was.Domains, now.Domains)
+}
+
+// equalHosts finds the virtual hosts whose routes have the same content.
+type equalHosts struct {
+	routes *ir.RouteComparer
+	known  map[[2]*ir.VirtualHost]bool
+}
+
+// newEqualHosts returns nil if routes is nil, or if equal routes can behave differently.
+func newEqualHosts(base, next *ir.Program, routes *ir.RouteComparer) *equalHosts {
+	if routes == nil || !differOnlyInRoutes(base, next) {
+		return nil
+	}
+	return &equalHosts{routes: routes, known: map[[2]*ir.VirtualHost]bool{}}
+}
+
+// differOnlyInRoutes compares everything else that decides about a request. For example, a guard only names its Secret and the cluster
+// of its server, so its route stays equal if that Secret gains a password. Clusters come and go with their routes.
+func differOnlyInRoutes(base, next *ir.Program) bool {
+	for old, current := range ir.Changes(base.Clusters, next.Clusters) {
+		if old != nil && current != nil && !old.HasSameSettings(current) {
+			return false
+		}
+	}
+	return reflect.DeepEqual(base.Listeners, next.Listeners) && reflect.DeepEqual(base.Secrets, next.Secrets)
+}
+
+func (e *equalHosts) has(was, now *ir.VirtualHost) bool {
+	pair := [2]*ir.VirtualHost{was, now}
+	if _, isKnown := e.known[pair]; !isKnown {
+		e.known[pair] = hasSameNames(was, now) && slices.EqualFunc(was.Routes, now.Routes, e.routes.Equal)
+	}
+	return e.known[pair]
 }
 
 // keepsNames reports whether a virtual host is unchanged, and gets the same requests on both sides. A wildcard does not qualify,

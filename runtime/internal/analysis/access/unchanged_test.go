@@ -79,6 +79,36 @@ func TestUnchangedRoutesThatMatterAreCompared(t *testing.T) {
 	}
 }
 
+func TestEqualRoutesOfTwoCompilersAreSkippedIfNothingElseDiffers(t *testing.T) {
+	t.Parallel()
+	program := func() *ir.Program {
+		p := wildcardProgram([]*ir.Route{hostRoute("web", "a.test", "/")}, &ir.Cluster{Name: "login", Host: "old"})
+		p.Secrets = []*ir.Secret{{Name: "ca", CA: []byte("old")}}
+		return p
+	}
+	for name, c := range map[string]struct {
+		edit   func(*ir.Program)
+		tables int
+	}{
+		"no edit":                 {func(*ir.Program) {}, 0},
+		"another route's cluster": {func(p *ir.Program) { p.Clusters = append(p.Clusters, &ir.Cluster{Name: "new"}) }, 0},
+		"route":                   {func(p *ir.Program) { p.RouteConfigs[0].VirtualHosts[0].Routes[0].Match.Path = "/a" }, 1},
+		"Secret":                  {func(p *ir.Program) { p.Secrets[0].CA = []byte("new") }, 1},
+		"cluster of a guard":      {func(p *ir.Program) { p.Clusters[0].Host = "new" }, 1},
+		"listener":                {func(p *ir.Program) { p.Listeners[0].Origins = []ir.Origin{{Name: "new"}} }, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			comparer, next := &Comparer{Routes: new(ir.RouteComparer)}, program()
+			c.edit(next)
+			comparer.Compare(program(), next)
+			if comparer.Tables != c.tables {
+				t.Errorf("%d tables are compared, want %d", comparer.Tables, c.tables)
+			}
+		})
+	}
+}
+
 func TestNewClientCAWeakensUnchangedRoutes(t *testing.T) {
 	t.Parallel()
 	base := wildcardProgram([]*ir.Route{hostRoute("web", "a.test", "/")})

@@ -56,11 +56,14 @@ type Subject struct {
 
 // Compare returns the changes of the routes and listeners of two results, with the handoffs of added and removed matches. The
 // changes that can reject a request come first, and then those with the most objects.
-func Compare(old, now *translators.Result) []Change { return CompareAdopted(old, now, nil, nil) }
+func Compare(old, now *translators.Result) []Change {
+	return CompareAdopted(old, now, nil, nil, new(ir.RouteComparer))
+}
 
 // CompareAdopted is Compare for results with routes that other controllers serve.
-func CompareAdopted(old, now *translators.Result, oldControllers, nowControllers Controllers) []Change {
+func CompareAdopted(old, now *translators.Result, oldControllers, nowControllers Controllers, routes *ir.RouteComparer) []Change {
 	c := newComparer(old, now)
+	c.routes = routes
 	c.old.controllers = oldControllers
 	c.now.controllers = nowControllers
 	c.followsRequests = true

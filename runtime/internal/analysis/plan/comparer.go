@@ -13,7 +13,7 @@ import (
 // comparer is the state of one call to Compare. It describes only the routes and listeners that can differ.
 type comparer struct {
 	old, now *Describer
-	routes   ir.RouteComparer
+	routes   *ir.RouteComparer
 	// changedSecrets and changedClusters have the names that both programs have with different content.
 	changedSecrets, changedClusters textSet
 
@@ -33,14 +33,14 @@ type comparer struct {
 
 func newComparer(old, now *translators.Result) *comparer {
 	c := &comparer{old: New(old), now: New(now), changedSecrets: textSet{}, changedClusters: textSet{}, groupsByKey: map[changeKey]*changeGroup{},
-		patchesOfHosts: map[[2]hostKey][]difference{}}
+		patchesOfHosts: map[[2]hostKey][]difference{}, routes: new(ir.RouteComparer)}
 	for before, secret := range ir.Changes(c.old.program.Secrets, c.now.program.Secrets) {
 		if before != nil && secret != nil && !reflect.DeepEqual(before, secret) {
 			c.changedSecrets.add(secret.Name)
 		}
 	}
 	for before, cluster := range ir.Changes(c.old.program.Clusters, c.now.program.Clusters) {
-		if before != nil && cluster != nil && clusterDiffers(before, cluster) {
+		if before != nil && cluster != nil && !before.HasSameSettings(cluster) {
 			c.changedClusters.add(cluster.Name)
 		}
 	}
@@ -61,12 +61,6 @@ func (c *comparer) usesChangedSecret(now *ir.Cluster) bool {
 	}
 	hasChangedValue := func(h ir.HeaderValue) bool { return c.changedSecrets[h.SecretRef.ID()] }
 	return slices.ContainsFunc(now.SecretHeaders, hasChangedValue)
-}
-
-func clusterDiffers(old, now *ir.Cluster) bool {
-	old = new(*old)
-	old.Origins = now.Origins // They list the routes that share the cluster.
-	return !reflect.DeepEqual(old, now)
 }
 
 func (c *comparer) hasChangedParts() bool { return len(c.changedSecrets)+len(c.changedClusters) > 0 }
