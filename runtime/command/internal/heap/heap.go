@@ -14,6 +14,9 @@ import (
 const (
 	// gcHeadroom is how far the heap of a one-shot command grows between collections.
 	gcHeadroom = 176 << 20
+	// comparisonHeadroom replaces it for two sides. They make twice the garbage, and with their shared results, each collection marks
+	// two and a half times the heap.
+	comparisonHeadroom = 5 * gcHeadroom
 	// policyHeadroom lets about ten policies check 10,000 objects without a collection, which would not lower the peak.
 	policyHeadroom = 256 << 20
 	// minHeapGoal lets most inputs compile without a collection.
@@ -121,8 +124,10 @@ func (t *gcTuner) percent(live uint64) int {
 	if t.commands == 0 {
 		return min(max(int(100*serverHeadroom/live), minServerGCPercent), 100)
 	}
-	// Two sides make twice the garbage, and each collection marks twice the heap.
-	headroom := gcHeadroom * max(t.sides*t.sides, 1)
+	headroom := uint64(gcHeadroom)
+	if t.sides > 1 {
+		headroom = comparisonHeadroom
+	}
 	goal := max(live+headroom, t.expected, minHeapGoal)
 	return max(minGCPercent, int(100*(goal-live)/live))
 }
