@@ -33,6 +33,17 @@ func reviewWithoutPath(t *testing.T, repository fileTexts, cases []reviewCase) {
 	runReviews(t, repository, cases)
 }
 
+func TestDanglingLinkDoesNotSeparateDirectories(t *testing.T) {
+	account := yamlObject("v1", "ServiceAccount", "name: shared", "")
+	repository := fileTexts{"platform/gateway.yaml": fleet["cluster/gateway.yaml"],
+		"shop/route.yaml": deployedRoute("shop", "shop.example.com") + officeGuard("shop", "192.0.2.0/24") + account,
+		"blog/route.yaml": deployedRoute("blog", "blog.example.com") + account}
+	reviewWithoutPath(t, repository, []reviewCase{
+		{name: "wider guard", script: onMain("ln -s missing.yaml blog/link.yaml") + "git merge -q main; sed -i s,/24,/23, shop/route.yaml",
+			exit: exitErrors, want: []string{"served by Gateway/edge/public\n", "blog/link.yaml"}, unwanted: []string{"Environments"}},
+	})
+}
+
 func TestReviewSeparatesOverlays(t *testing.T) {
 	const prod = "shop/prod/kustomization.yaml"
 	onlyProd := []string{"access widens", "environments: prod\n", "Environments, failed: prod\nEnvironments, unchanged: dev\n"}

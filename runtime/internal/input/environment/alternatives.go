@@ -78,7 +78,7 @@ func (byPart overlaps) add(t *target, defined map[snapshot.Ref]bool) map[*target
 func areAlternatives(a, b *target, definedByA map[snapshot.Ref]bool) bool {
 	// The versions of a chart or overlay need not have an object in common, as when each has its own namespace.
 	sharesRoute := slices.ContainsFunc(a.routeFiles, func(file string) bool { return b.files[file] })
-	if sharesRoute || a.files[b.index] || b.files[a.index] {
+	if sharesRoute || a.includesIndexOf(b) || b.includesIndexOf(a) {
 		return true
 	}
 	common := slices.DeleteFunc(slices.Clone(b.objects), func(o snapshot.Ref) bool { return !definedByA[o] })
@@ -89,6 +89,11 @@ func areAlternatives(a, b *target, definedByA map[snapshot.Ref]bool) bool {
 	areAlike := 2*len(common) > min(len(a.objects), len(b.objects))
 	haveSameObjects := areAlike || slices.ContainsFunc(common, affectsRouting)
 	return haveSameObjects && a.isEntry == b.isEntry
+}
+
+// includesIndexOf is false for plain manifests. Their index is "", as is the resolved path of a dangling link.
+func (t *target) includesIndexOf(other *target) bool {
+	return other.index != "" && t.files[other.index]
 }
 
 // scopeOf returns the innermost alternative that has a location, or ".".
