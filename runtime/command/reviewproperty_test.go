@@ -73,8 +73,9 @@ func TestReviewEqualsThatOfTwoFreshCompiles(t *testing.T) {
 			}
 			enterBranch(t, reviewedShop, rules, base)
 			writeTexts(t, change)
+			format := []string{"text", "json"}[seed%2]
 			review := func(flag string) string {
-				code, out, errs := call(t, "", "review", "--base", "main", "--format", []string{"text", "json"}[seed%2], flag, "base")
+				code, out, errs := call(t, "", "review", "--envoy", "none", "--base", "main", "--format", format, flag, "base")
 				return fmt.Sprint(code, out, errs)
 			}
 			shared, fresh := review("--fast-reconfigure=true"), review("--fast-reconfigure=false")

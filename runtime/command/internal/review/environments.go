@@ -100,13 +100,15 @@ func (r *reviewer) forEnvironment(e environment.Environment) (*reviewer, [][]str
 	if e.Destination != "" {
 		one.explained = append(one.explained, "--destination="+e.Destination)
 	}
+	var paths []string
 	for _, source := range e.Sources[environment.Head] {
 		path := r.repository.FromWorkingDirectory(source.Path)
 		if source.IsChart || source.Output != nil { // explain reads their output from a pipe.
 			path = "-"
 		}
-		one.explained = union(one.explained, []string{path})
+		paths = append(paths, path)
 	}
+	one.explained = union(one.explained, paths)
 	return &one, sides
 }
 
