@@ -345,6 +345,7 @@ func (c *child) completeProbe(nonce, errorText string) {
 // timeout is measured in CPU time, with a wall-clock limit of ten times the timeout.
 func (c *child) watchdog() {
 	const tick = 25 * time.Millisecond
+	const unmeasured = -1
 	for {
 		select {
 		case <-c.dead:
@@ -365,7 +366,9 @@ func (c *child) watchdog() {
 				break
 			}
 			if head != oldest {
-				oldest, since, used = head, time.Now(), cpuTime(c.pid)
+				oldest, since, used = head, time.Now(), unmeasured
+			} else if used == unmeasured { // Most probes end within a tick, and need not read the file.
+				used = cpuTime(c.pid)
 			} else if took := time.Since(since); took > 10*head.timeout || took > head.timeout && cpuTime(c.pid)-used > head.timeout {
 				c.hung.Store(true)
 				c.kill()
