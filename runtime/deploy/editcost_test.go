@@ -5,6 +5,8 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/http"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -206,12 +208,18 @@ func BenchmarkEditCost(b *testing.B) {
 	}
 }
 
-// BenchmarkAgainstPreviousRelease measures an edit and a webhook review with both versions in one cluster. Use -benchtime 30x.
+// BenchmarkAgainstPreviousRelease measures an edit and a webhook review with both versions in one cluster. Use -benchtime 200x,
+// because the kernel counts CPU time in steps of 10 ms.
 func BenchmarkAgainstPreviousRelease(b *testing.B) {
+	// The test binary has more packages than a release, and its collections mark their variables too.
+	this := filepath.Join(b.TempDir(), "chancery")
+	if out, err := exec.CommandContext(b.Context(), "go", "build", "-ldflags", "-s -w", "-o", this, "../..").CombinedOutput(); err != nil {
+		b.Fatalf("%v\n%s", err, out)
+	}
 	for _, routes := range []int{300, 3000} {
 		b.Run(fmt.Sprint("routes=", routes), func(b *testing.B) {
 			e := newEditedCluster(b, clusterWithCRDs(b), routeAPIs[0], "edits", routes)
-			for _, version := range [][2]string{{"previous", previousRelease(b)}, {"this", ""}} {
+			for _, version := range [][2]string{{"previous", previousRelease(b)}, {"this", this}} {
 				b.Run(version[0], func(b *testing.B) {
 					e.program = version[1]
 					e.measure(b, e.start(b), "route", "review")
