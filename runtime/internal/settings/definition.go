@@ -78,7 +78,7 @@ var definitions = []*Definition{
 	choice("health-family", "any", "IP family of the health server.", []string{"any", "ipv4_only", "ipv6_only"}, func(s *Settings) *string { return &s.HealthFamily }, Variable{"AMBASSADOR_HEALTHCHECK_IP_FAMILY", lower}),
 
 	duration("reconfig-max-delay", "1s", "Maximum time that a change waits to be batched with other changes.", 0, time.Hour, func(s *Settings) *time.Duration { return &s.ReconfigMaxDelay }, Variable{"AMBASSADOR_RECONFIG_MAX_DELAY", seconds}),
-	onByDefault("fast-reconfigure", "Compile incrementally.", func(s *Settings) *bool { return &s.FastReconfigure }, Variable{Name: "AMBASSADOR_FAST_RECONFIGURE"}),
+	onByDefault("fast-reconfigure", "Compile incrementally, and let the two sides of a comparison share equal work.", func(s *Settings) *bool { return &s.FastReconfigure }, Variable{Name: "AMBASSADOR_FAST_RECONFIGURE"}),
 	text("state-dir", defaultStateDir(), "State `directory`, which keeps the last known good configuration across restarts.", func(s *Settings) *string { return &s.StateDir }),
 
 	path("config-dir", "/ambassador/ambassador-config", "Manifest `directory` that entrypoint reads in addition to the cluster. Ignored unless it exists at startup.", func(s *Settings) *string { return &s.ConfigDir },
