@@ -366,7 +366,9 @@ func (c *child) watchdog() {
 				break
 			}
 			if head != oldest {
-				oldest, since, used = head, time.Now(), unmeasured
+				oldest = head
+				since = time.Now()
+				used = unmeasured
 			} else if used == unmeasured { // Most probes end within a tick, and need not read the file.
 				used = cpuTime(c.pid)
 			} else if took := time.Since(since); took > 10*head.timeout || took > head.timeout && cpuTime(c.pid)-used > head.timeout {
