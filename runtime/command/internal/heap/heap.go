@@ -14,9 +14,10 @@ import (
 const (
 	// gcHeadroom is how far the heap of a one-shot command grows between collections.
 	gcHeadroom = 176 << 20
-	// comparisonHeadroom replaces it for two sides. They make twice the garbage, and with their shared results, each collection marks
-	// two and a half times the heap.
-	comparisonHeadroom = 5 * gcHeadroom
+	// Two sides make twice the garbage. With policies, they share the parsed inputs, so each collection also marks two and a half times
+	// the heap. Between these bounds, the headroom of a comparison follows its expected size.
+	minComparisonHeadroom = 2 * gcHeadroom
+	maxComparisonHeadroom = 5 * gcHeadroom
 	// policyHeadroom lets about ten policies check 10,000 objects without a collection, which would not lower the peak.
 	policyHeadroom = 256 << 20
 	// minHeapGoal lets most inputs compile without a collection.
@@ -126,7 +127,7 @@ func (t *gcTuner) percent(live uint64) int {
 	}
 	headroom := uint64(gcHeadroom)
 	if t.sides > 1 {
-		headroom = comparisonHeadroom
+		headroom = min(max(t.expected*3/2, minComparisonHeadroom), maxComparisonHeadroom)
 	}
 	goal := max(live+headroom, t.expected, minHeapGoal)
 	return max(minGCPercent, int(100*(goal-live)/live))

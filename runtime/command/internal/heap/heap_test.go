@@ -23,3 +23,13 @@ func TestServerGCPercent(t *testing.T) {
 		}
 	}
 }
+
+func TestHeadroomOfAComparisonFollowsItsSize(t *testing.T) {
+	const liveMiB = 1000
+	for expectedMiB, headroomMiB := range map[uint64]int{50: 352, 400: 600, 1000: 880} {
+		tuner := gcTuner{commands: 1, sides: 2, expected: expectedMiB << 20}
+		if got, want := tuner.percent(liveMiB<<20), 100*headroomMiB/liveMiB; got != want {
+			t.Errorf("with %d MiB expected, the GC percentage is %d, want %d", expectedMiB, got, want)
+		}
+	}
+}
