@@ -108,6 +108,8 @@ func (f *yamlConverter) key(k *yaml.Node) (string, *problem) {
 		switch {
 		case p != nil:
 			return "", p
+		case kind == kindString && string(text[1:len(text)-1]) == n.Value: // Most keys need no copy.
+			return n.Value, nil
 		case kind == kindString:
 			return unescape(text), nil
 		case kind == kindFloat:

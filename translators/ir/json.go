@@ -32,21 +32,40 @@ type jsonWriter struct {
 	out     bytes.Buffer
 	encoder *json.Encoder
 	err     error
+	// routes has the JSON of the routes so far. Most routes are in several virtual hosts, such as those for HTTP and HTTPS.
+	routes map[*Route][]byte
 }
 
 func newJSONWriter(w io.Writer) *jsonWriter {
-	b := &jsonWriter{w: w}
+	b := &jsonWriter{w: w, routes: map[*Route][]byte{}}
 	b.encoder = json.NewEncoder(&b.out)
 	b.encoder.SetEscapeHTML(false)
 	return b
 }
 
-func (b *jsonWriter) value(v any) {
+// value returns the text that it has added, which is valid until the next write.
+func (b *jsonWriter) value(v any) []byte {
+	b.flushIfFull()
+	start := b.out.Len()
 	if err := b.encoder.Encode(v); err != nil {
 		b.err = err
-		return
+		return nil
 	}
 	b.out.Truncate(b.out.Len() - len("\n"))
+	return b.out.Bytes()[start:]
+}
+
+func (b *jsonWriter) route(r *Route) {
+	text, isKnown := b.routes[r]
+	if !isKnown {
+		b.routes[r] = bytes.Clone(b.value(r))
+		return
+	}
+	b.flushIfFull()
+	b.out.Write(text)
+}
+
+func (b *jsonWriter) flushIfFull() {
 	if b.out.Len() > flushThreshold {
 		b.flush()
 	}
@@ -103,7 +122,7 @@ func (b *jsonWriter) virtualHost(v *VirtualHost) {
 	b.value(v.Name)
 	b.literal(",\n          \"domains\": ")
 	b.value(v.Domains)
-	writeArrayField(b, 10, "routes", v.Routes, func(r *Route) { b.value(r) })
+	writeArrayField(b, 10, "routes", v.Routes, b.route)
 	if v.HTTP3Port != 0 {
 		b.literal(",\n          \"http3Port\": ")
 		b.value(v.HTTP3Port)
