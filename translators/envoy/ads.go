@@ -26,15 +26,13 @@ func WriteADS(w io.Writer, set ir.ResourceSet, version string) error {
 	set = withoutUnusedSlots(new(guards.Credentials).Inline(guards.WithoutPasswordFiles(set)))
 	set = guards.WithAsyncFetch(set)
 	resources := map[string][]protoJSON{}
-	size := 0
 	for url, list := range set {
 		resources[url] = make([]protoJSON, len(list))
 		for i, r := range list {
 			resources[url][i] = protoJSON{&anypb.Any{TypeUrl: r.Type, Value: r.Value}}
-			size += len(r.Value)
 		}
 	}
-	return writeJSON(w, size, struct {
+	return writeJSON(w, struct {
 		Version   string                 `json:"version"`
 		Resources map[string][]protoJSON `json:"resources"`
 	}{version, resources})
@@ -68,33 +66,57 @@ func Version(set ir.ResourceSet) string {
 }
 
 // WriteBootstrap writes a bootstrap as protobuf JSON, indented by two spaces.
-func WriteBootstrap(w io.Writer, b *bootstrapv3.Bootstrap) error {
-	return writeJSON(w, proto.Size(b), protoJSON{b})
-}
-
-// Both encoders hold a whole message, and growing their buffers would take an eighth of a compile. These factors estimate the size of
-// the JSON from that of the binary encoding.
-const (
-	compactFactor  = 2
-	indentedFactor = 6
-)
+func WriteBootstrap(w io.Writer, b *bootstrapv3.Bootstrap) error { return writeJSON(w, protoJSON{b}) }
 
 // protoJSON is a message in its protobuf JSON form.
 type protoJSON struct{ message proto.Message }
 
-// MarshalJSON implements json.Marshaler.
-func (p protoJSON) MarshalJSON() ([]byte, error) {
-	return protojson.MarshalOptions{}.MarshalAppend(make([]byte, 0, compactFactor*proto.Size(p.message)), p.message)
+// An encoder holds a whole value in its buffer, and growing that for a large message would take an eighth of a compile.
+const (
+	// jsonFactor estimates the size of compact JSON from that of the binary encoding.
+	jsonFactor = 2
+	// JSON above maxWholeJSON bytes is indented in parts. At partDepth, those are the filter chains of a bootstrap.
+	maxWholeJSON = 64 << 10
+	partDepth    = 5
+)
+
+// MarshalJSONTo implements json.MarshalerTo.
+func (p protoJSON) MarshalJSONTo(to *jsontext.Encoder) error {
+	text, err := protojson.MarshalOptions{}.MarshalAppend(make([]byte, 0, jsonFactor*proto.Size(p.message)), p.message)
+	if err != nil {
+		return err
+	}
+	if len(text) <= maxWholeJSON {
+		return to.WriteValue(text)
+	}
+	return copyInParts(to, jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true)))
+}
+
+// copyInParts copies the values at partDepth as a whole, and the levels above them token by token.
+func copyInParts(to *jsontext.Encoder, from *jsontext.Decoder) error {
+	for {
+		var err error
+		if kind := from.PeekKind(); from.StackDepth() < partDepth || kind == '}' || kind == ']' {
+			err = copyNext(from.ReadToken, to.WriteToken)
+		} else {
+			err = copyNext(from.ReadValue, to.WriteValue)
+		}
+		if err != nil || from.StackDepth() == 0 {
+			return err
+		}
+	}
+}
+
+func copyNext[T any](read func() (T, error), write func(T) error) error {
+	next, err := read()
+	if err != nil {
+		return err
+	}
+	return write(next)
 }
 
 // writeJSON writes the same bytes in every build. It replaces the white space of protojson, which is unstable on purpose.
-// binarySize is that of the messages in the value.
-func writeJSON(w io.Writer, binarySize int, value any) error {
-	text := bytes.NewBuffer(make([]byte, 0, indentedFactor*binarySize))
-	encoder := jsontext.NewEncoder(text, jsontext.WithIndent("  "), jsontext.AllowDuplicateNames(true)) // protojson writes none, so skip the check
-	if err := json.MarshalEncode(encoder, value, json.Deterministic(true)); err != nil {
-		return err
-	}
-	_, err := text.WriteTo(w)
-	return err
+func writeJSON(w io.Writer, value any) error {
+	encoder := jsontext.NewEncoder(w, jsontext.WithIndent("  "), jsontext.AllowDuplicateNames(true)) // protojson writes none, so skip the check
+	return json.MarshalEncode(encoder, value, json.Deterministic(true))
 }

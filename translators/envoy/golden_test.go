@@ -66,7 +66,7 @@ func marshalled(t *testing.T, m proto.Message) []byte {
 func golden(t *testing.T, name, url string, value []byte) {
 	t.Helper()
 	var got bytes.Buffer
-	if err := writeJSON(&got, len(value), protoJSON{&anypb.Any{TypeUrl: url, Value: value}}); err != nil {
+	if err := writeJSON(&got, protoJSON{&anypb.Any{TypeUrl: url, Value: value}}); err != nil {
 		t.Fatal(err)
 	}
 	compareGolden(t, name, laterSlots.ReplaceAll(got.Bytes(), nil))
