@@ -207,10 +207,9 @@ func TestOnlyAServiceInUseKeepsAGatewayFromSharing(t *testing.T) {
 		listeners, annotations string
 		shares                 bool
 	}{
-		"in use":                 {sharingHTTP, `chancery.dev/in-use: "true"`, false},
-		"left":                   {standard, `chancery.dev/in-use: "false"`, true},
-		"0.16.0 has shared":      {sharingHTTP, "", true},
-		"0.16.0 could not share": {standard, "", false},
+		"in use":     {sharingHTTP, `chancery.dev/in-use: "true"`, false},
+		"left":       {standard, `chancery.dev/in-use: "false"`, true},
+		"not marked": {sharingHTTP, "", false},
 	} {
 		t.Run(subject, func(t *testing.T) {
 			t.Parallel()

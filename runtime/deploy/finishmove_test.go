@@ -156,31 +156,6 @@ const annotatedGateway = `{apiVersion: gateway.networking.k8s.io/v1, kind: Gatew
  metadata: {name: public, namespace: chancery, annotations: {chancery.dev/serves-ingresses: "true"}},
  spec: {gatewayClassName: chancery, listeners: [{name: http, port: %d, protocol: HTTP, allowedRoutes: {namespaces: {from: All}}}]}}`
 
-func TestGatewayThatSharedInThePreviousReleaseKeepsSharing(t *testing.T) {
-	t.Parallel()
-	u := installPreviousRelease(t, "--set", "service.gatewaysOnly=false")
-	old := u.startPod()
-	u.findPort(old.gateway)
-	u.client.Apply(fmt.Sprintf(annotatedGateway, 8080))
-	old.port = 8080
-	old.awaitResponse("/cart", http.StatusOK, "web")
-	old.stop()
-
-	u.execute("helm upgrade chancery "+mustAbs(t, "chart")+" --namespace chancery --reset-then-reuse-values", 0)
-	u.port = 8080
-	pod := u.startPod()
-	pod.awaitResponse("/cart", http.StatusOK, "web")
-	wrong := pod.traffic("/cart")
-	p := provisioning{gateway: pod.gateway, services: coreclient.NewForConfigOrDie(u.cluster.Config()).Services("chancery")}
-	p.awaitService("public", func(s corev1.Service) bool { return s.Annotations["chancery.dev/in-use"] == "false" })
-
-	t.Log("The old Service does not count on the ports of the manual either.")
-	u.client.Apply(fmt.Sprintf(annotatedGateway, 80))
-	u.client.Apply(fmt.Sprintf(upgradedRoute, "later"))
-	pod.awaitResponse("/later", http.StatusOK, "web")
-	testenv.Equal(t, "wrong responses", wrong(), 0)
-}
-
 func TestGatewayKeepsItsAddressUntilItsServiceIsDeleted(t *testing.T) {
 	t.Parallel()
 	u := installPreviousRelease(t, "--set", "service.gatewaysOnly=false")

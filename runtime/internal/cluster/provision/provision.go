@@ -184,13 +184,12 @@ func (p *Provisioner) gatewayOf(service *corev1.Service) types.NamespacedName {
 	return types.NamespacedName{Namespace: namespace, Name: name}
 }
 
-// markUnused tells the compiler that a Service must not keep its Gateway from sharing the address of Ingresses. That holds while a
-// finalizer delays its deletion, and if 0.16.0 has left it beside a Gateway that shares already.
+// markUnused tells the compiler that a Service must not keep its Gateway from sharing the address of Ingresses while a finalizer
+// delays its deletion.
 func (p *Provisioner) markUnused(ctx context.Context, service *corev1.Service, wanted map[types.NamespacedName]ir.GatewayService) error {
 	want, mark := wanted[p.gatewayOf(service)], service.Annotations[ir.AnnotationServiceInUse]
 	isLeaving := want.IsRetiring && service.DeletionTimestamp != nil && mark != "false"
-	isLeftOver := want.Shared && mark == ""
-	if !isLeaving && !isLeftOver {
+	if !isLeaving {
 		return nil
 	}
 	patch := fmt.Sprintf(`{"metadata": {"annotations": {%q: "false"}}}`, ir.AnnotationServiceInUse)

@@ -86,7 +86,7 @@ func (s *incrementalSite) start(splitMode bool) {
 }
 
 func TestIncrementalListenersSurviveARestartAndARollback(t *testing.T) {
-	previous := kubetest.Program(t, "chancery", "chancery-d5bc93fa")
+	previous := kubetest.Program(t, "chancery", "chancery-8d451205")
 	for _, splitMode := range []bool{false, true} {
 		t.Run(fmt.Sprint("split mode=", splitMode), func(t *testing.T) {
 			s := &incrementalSite{t: t, ca: newTestCA(t), port: porttest.Free(t, 1)[0]}
