@@ -38,7 +38,7 @@ import (
 type releasedVersion struct {
 	minor  int
 	commit string
-	// addedRoutes are the paths that its state adds to that of the version before, with their status.
+	// addedRoutes are the paths that its state adds to that of the version before, with their status. A host can precede a path.
 	addedRoutes map[string]int
 }
 
@@ -75,6 +75,8 @@ var releasedVersions = []releasedVersion{
 	{14, "adad952c", nil},
 	{15, "68aac356", nil},
 	{16, "d5bc93fa", nil},
+	// The Tenant through which a RoutePolicy selected this route is deleted.
+	{17, "8d451205", map[string]int{"bank.test/bank": http.StatusServiceUnavailable}},
 }
 
 // releaseOf returns the version 0.MINOR.0.
@@ -210,9 +212,10 @@ func (s *releasedState) serve(envoy, subcommand string) (string, []string) {
 	if _, usesDiscovery := routes["/discovered"]; usesDiscovery {
 		routes["/discovered?jwt="+readText(t, "discovered-token")] = http.StatusMovedPermanently
 	}
-	for path, want := range routes {
-		testenv.Eventually(t, path, func() bool {
-			a, _ := sendRequest(t, http.MethodGet, "http://"+address+path, address, nil)
+	for target, want := range routes {
+		name, path, _ := strings.Cut(target, "/")
+		testenv.Eventually(t, target, func() bool {
+			a, _ := sendRequest(t, http.MethodGet, "http://"+address+"/"+path, cmp.Or(name, address), nil)
 			return a.status == want
 		})
 	}
