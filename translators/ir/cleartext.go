@@ -8,7 +8,12 @@ type ClearText uint8
 const (
 	ClearTextAllowed ClearText = iota + 1
 	ClearTextForbidden
+	// ClearTextForbiddenElsewhere also holds without a certificate of the route, because the controller of its adopted class has one.
+	ClearTextForbiddenElsewhere
 )
+
+// IsForbidden reports whether the author wants no clear text.
+func (c ClearText) IsForbidden() bool { return c >= ClearTextForbidden }
 
 // ClaimedProtoHeader holds the client's x-forwarded-proto on a chain with KeepsClaimedProto. Backends do not receive it.
 const ClaimedProtoHeader = "x-chancery-claimed-proto"

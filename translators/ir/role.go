@@ -38,6 +38,12 @@ func (r *Route) IsBuiltIn() bool {
 	return r != nil && (r.Role == RoleProbe || r.Role == RoleDiagnostics)
 }
 
+// IsRuleRedirect reports whether the route has RoleRuleRedirect, or is the copy of such a route for another spelling.
+func (r *Route) IsRuleRedirect() bool {
+	isSpelledRedirect := r.Role == RoleSpelling && r.Own && r.Redirect != nil
+	return r.Role == RoleRuleRedirect || isSpelledRedirect
+}
+
 // RejectsSpellings reports whether the compiler has added the route for requests such as //admin, beside a guarded or closed /admin.
 func (r *Route) RejectsSpellings() bool {
 	return r.Role == RoleRejection && r.Direct.Reason == ReasonAmbiguous

@@ -183,7 +183,7 @@ func (r *Result) UncheckedRoutes() map[snapshot.Ref]bool {
 
 // Inventory returns the input for the list of routes.
 func (r *Result) Inventory() inventory.Input {
-	in := inventory.Input{Result: r.Result, Admitter: r.Admitter, Installed: r.coverage.checked, Unchecked: r.UncheckedRoutes()}
+	in := inventory.Input{Result: r.withoutOwnRedirects(r.Result, r.Admitted), Admitter: r.Admitter, Installed: r.coverage.checked, Unchecked: r.UncheckedRoutes()}
 	for _, g := range r.Gaps {
 		in.Gaps = append(in.Gaps, g.Diagnostic)
 	}

@@ -60,6 +60,8 @@ type clientSettings struct {
 	httpsRedirect             bool
 	healthPath                string
 	validation                *listenerValidation
+	// namesValidation is set if clientValidation is written but not applied. It is not set for an error that could only hide it.
+	namesValidation bool
 	// These are the written values behind TrustedProxies, RemoveRequestHeaders and Normalization.
 	ranges, removedHeaders       []string
 	header, slashes, underscores string
@@ -168,7 +170,8 @@ func (t *translation) closeWithoutValidation(g *gatewayPlan, s *section, f *ir.S
 	f.TLS, s.secrets = nil, nil
 	if !f.Demanding { // Tenants' listeners below this hostname must not lose the check that they inherit.
 		f.Demanding, f.DemandsForHostname = true, true
-		f.LacksCA = true // Any typo in the settings of a Gateway without certificates would otherwise end its clear text too.
+		// Any typo in the settings of a Gateway without client certificates would otherwise end its clear text too.
+		f.KeepsClearText = !g.settingsOf(l).namesValidation
 	}
 	t.fail(codeSettingFailed, l.path, "listener "+f.Listener+" rejects all clients, because "+f.Closed, codeSettingFailed.Cure)
 }

@@ -172,6 +172,8 @@ func (d *clientDecoder) fail(c *clientSettings, names ...string) {
 		}
 		lost := []string{name}
 		switch name {
+		case "clientValidation":
+			c.namesValidation = true
 		case "ports":
 			lost = proxies.Settings
 		case "listeners":

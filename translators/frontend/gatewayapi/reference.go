@@ -1,6 +1,8 @@
 package gatewayapi
 
 import (
+	"slices"
+
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -19,6 +21,23 @@ func Parent(of *snapshot.Object, r *gw.ParentReference) ir.ParentRef {
 		SectionName: string(value(r.SectionName, "")),
 		Port:        value(r.Port, 0),
 	}
+}
+
+// NamesListener reports whether the object of a route, in its version in objects, names the host's listener or its port.
+func NamesListener(objects *snapshot.Snapshot, r *ir.Route, host *ir.VirtualHost, port uint32) bool {
+	o := objects.Get(r.Origins[0].GroupKind(), r.Origins[0].Namespace, r.Origins[0].Name)
+	if o == nil || host.Listener == "" {
+		return false
+	}
+	return slices.ContainsFunc(ParentRefs(o.Spec), func(ref gw.ParentReference) bool {
+		if !slices.Contains(host.Origins, Parent(o, &ref).Ref()) {
+			return false
+		}
+		if ref.SectionName != nil {
+			return string(*ref.SectionName) == host.Listener
+		}
+		return ref.Port != nil && uint32(*ref.Port) == port
+	})
 }
 
 // namespaceOf returns the namespace of a reference, which defaults to that of the object that has the reference.

@@ -78,7 +78,8 @@ func (t *translation) applyClientValidation(g *gatewayPlan, s *section, f *ir.Se
 		const why = "no valid CA certificate for client validation"
 		s.accepted.fail(string(gw.ListenerReasonNoValidCACertificate), why)
 		f.Closed = why
-		f.LacksCA = true
+		// Gateway API's conformance suite requires that for spec.tls.frontend.
+		f.KeepsClearText = g.settingsOf(s.plan).validation == nil
 		return
 	}
 	secret, err := t.caSecret(bundle)

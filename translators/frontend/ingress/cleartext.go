@@ -14,6 +14,16 @@ var codeOnlyClearText = snapshot.Notice.Code("CH-INGRESS-050", "An Ingress forbi
 	"The annotation "+allowHTTPKey+` is "false", or another controller's annotation requires HTTPS. Chancery redirects a path only if it also serves that path over HTTPS, so clear text can reach the backend.`,
 	"Add tls. If a load balancer or another object has the certificate, list the key in the annotation "+annotations.IgnoreKey+".")
 
+// MayServeOnlyHTTPS reports whether some controller keeps plain HTTP from the backends of an Ingress, even without its tls.
+func MayServeOnlyHTTPS(o *snapshot.Object) bool {
+	for key := range o.Annotations {
+		if annotations.ServesOnlyHTTPS(o, key, annotations.AnyController) {
+			return true
+		}
+	}
+	return false
+}
+
 // clearTextOf returns the choice that one annotation makes. Controllers use the same names with their own prefixes.
 func (l *translation) clearTextOf(key string) ir.ClearText {
 	o := l.o
@@ -22,6 +32,8 @@ func (l *translation) clearTextOf(key string) ir.ClearText {
 	isOn := enabled(value) // The value of AWS's ssl-redirect is a port.
 	switch {
 	case value == "", annotations.IsIgnored(o, key):
+	case l.adoptedFrom != "" && annotations.ServesOnlyHTTPS(o, key, l.adoptedFrom):
+		return ir.ClearTextForbiddenElsewhere
 	case annotations.RequiresHTTPS(o, key, l.adoptedFrom): // In an adopted class, only its own controller has read the annotation.
 		return ir.ClearTextForbidden
 	case key == allowHTTPKey && isOn:
@@ -44,7 +56,7 @@ func (l *translation) readClearText() {
 	}
 	for key := range l.o.Annotations {
 		choice := l.clearTextOf(key)
-		if choice == ir.ClearTextForbidden && l.claims.annotation(l.o, key) {
+		if choice.IsForbidden() && l.claims.annotation(l.o, key) {
 			continue
 		}
 		l.clearText = max(l.clearText, choice)
@@ -53,7 +65,7 @@ func (l *translation) readClearText() {
 
 // reportClearText warns if an annotation requires HTTPS, and the Ingress has no certificate for that.
 func (l *translation) reportClearText(key string) {
-	if l.clearTextOf(key) == ir.ClearTextForbidden && len(Spec(l.o).TLS) == 0 && !l.claims.annotation(l.o, key) {
+	if l.clearTextOf(key).IsForbidden() && len(Spec(l.o).TLS) == 0 && !l.claims.annotation(l.o, key) {
 		l.warn(codeOnlyClearText, "metadata.annotations."+key, "the Ingress has no tls, so hosts without a certificate are served in clear text", codeOnlyClearText.Cure)
 	}
 }

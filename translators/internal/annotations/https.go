@@ -25,9 +25,24 @@ var httpsRules = map[string]httpsRule{
 	"alb.ingress.kubernetes.io/listen-ports":           {"alb", listensOnlyForHTTPS},
 }
 
+// ingressHTTPSRules has the annotations that Chancery applies to an Ingress of any class, but only one controller does.
+var ingressHTTPSRules = map[string]httpsRule{
+	"kubernetes.io/ingress.allow-http":               {"gce", includes("false")},
+	"nginx.ingress.kubernetes.io/force-ssl-redirect": {"nginx", includes("true")},
+}
+
 // RequiresHTTPS reports whether the named controller rejects or redirects plain HTTP because of an annotation of the object.
 func RequiresHTTPS(o *snapshot.Object, key, controllerName string) bool {
-	rule, isKnown := httpsRules[key]
+	return matchesRule(httpsRules, o, key, controllerName)
+}
+
+// ServesOnlyHTTPS reports whether the named controller keeps plain HTTP from the backends of an Ingress, even without its tls.
+func ServesOnlyHTTPS(o *snapshot.Object, key, controllerName string) bool {
+	return RequiresHTTPS(o, key, controllerName) || matchesRule(ingressHTTPSRules, o, key, controllerName)
+}
+
+func matchesRule(rules map[string]httpsRule, o *snapshot.Object, key, controllerName string) bool {
+	rule, isKnown := rules[key]
 	isRead := controllerName == AnyController || strings.Contains(controllerName, rule.marker)
 	return isKnown && isRead && rule.requires(o.Annotations[key]) && !IsIgnored(o, key)
 }

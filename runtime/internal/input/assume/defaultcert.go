@@ -36,7 +36,7 @@ func (r *Revision) NeedsDefaultCertificate(classes []string, isConfigured bool) 
 func reliesOnDefaultCertificate(o *snapshot.Object) bool {
 	entries := ingress.Spec(o).TLS
 	if len(entries) == 0 {
-		return o.Annotations["nginx.ingress.kubernetes.io/force-ssl-redirect"] == "true"
+		return ingress.MayServeOnlyHTTPS(o)
 	}
 	return slices.ContainsFunc(entries, func(e networking.IngressTLS) bool { return e.SecretName == "" })
 }

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	gw "sigs.k8s.io/gateway-api/apis/v1"
-
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
@@ -31,6 +29,8 @@ type clearPort struct {
 	overwritesProto bool
 	// knowsProxies is set if Envoy rejects a claim of HTTPS from any peer outside trustedProxies.
 	knowsProxies bool
+	// countsProxies is set if the port has proxies in trustedHops, whose addresses are unknown.
+	countsProxies bool
 }
 
 // clearHost is the state of RequireHTTPS for one virtual host.
@@ -101,7 +101,10 @@ func (s *Stage) clearPorts(objects *snapshot.Snapshot, p *ir.Program) map[string
 		}
 		for _, c := range l.Chains {
 			if c.HTTP != nil && s.chains.ClearText[c.HTTP.RouteConfig] {
-				ports[c.HTTP.RouteConfig] = clearPort{l.Port, c.PublicPort, c.HTTP.OverwritesForwardedProto(), c.HTTP.TrustedProxies.Ranges != ""}
+				port := clearPort{number: l.Port, public: c.PublicPort, overwritesProto: c.HTTP.OverwritesForwardedProto()}
+				port.knowsProxies = c.HTTP.TrustedProxies.Ranges != ""
+				port.countsProxies = c.HTTP.TrustedHops > 0 && !port.knowsProxies
+				ports[c.HTTP.RouteConfig] = port
 			}
 		}
 	}
@@ -129,7 +132,7 @@ func keepClaimedProto(l *ir.Listener, configs map[string]bool) *ir.Listener {
 
 func needsHTTPS(r *ir.Route) bool {
 	asksBrowser := func(f *ir.Feature) bool { return f != nil && (f.BasicAuth != nil || f.OIDC != nil) }
-	isWanted := r.ClearText == ir.ClearTextForbidden || slices.ContainsFunc(r.Features, asksBrowser)
+	isWanted := r.ClearText.IsForbidden() || slices.ContainsFunc(r.Features, asksBrowser)
 	return isWanted && mayLoseClearText(r)
 }
 
@@ -145,8 +148,8 @@ func (x *clearHost) addRedirects(side *httpsSide, host *ir.VirtualHost, last map
 	hasHostResource := slices.ContainsFunc(host.Origins, func(o ir.Origin) bool { return isHostResource(side.objects, o) })
 	x.redirects = map[*ir.Route][]*ir.Route{}
 	for _, r := range host.Routes {
-		optsOut := hasHostResource && r.ClearText != ir.ClearTextForbidden
-		if mayLoseClearText(r) && !optsOut && !x.namesListener(side.objects, host, r) {
+		optsOut := hasHostResource && !r.ClearText.IsForbidden()
+		if mayLoseClearText(r) && !optsOut && !gatewayapi.NamesListener(side.objects, r, host, x.port.number) {
 			added := x.redirectsOf(side, host, r)
 			if reflect.DeepEqual(added, last[r]) {
 				added = last[r]
@@ -188,6 +191,9 @@ func (x *clearHost) redirectsOf(side *httpsSide, host *ir.VirtualHost, r *ir.Rou
 		}
 	}
 	x.acceptsClaims = x.acceptsClaims || len(others) > 0
+	if len(guarded) > 0 {
+		x.warnAboutLoop(side.objects, r)
+	}
 	// A false claim of HTTPS would skip the listener's guard, so it counts only where Envoy checks the peer.
 	return append(x.redirectsTo(guarded, public, host, r, x.port.knowsProxies), x.redirectsTo(others, nil, host, r, true)...)
 }
@@ -282,23 +288,6 @@ func (x *clearHost) redirect(r *ir.Route, port uint32, sparesClaims bool, condit
 	return []*ir.Route{&withoutClaim, &withOtherClaim}
 }
 
-// namesListener reports whether a route of Gateway API names the host's listener or its port.
-func (x *clearHost) namesListener(objects *snapshot.Snapshot, host *ir.VirtualHost, r *ir.Route) bool {
-	o := objects.Get(r.Origins[0].GroupKind(), r.Origins[0].Namespace, r.Origins[0].Name)
-	if o == nil || host.Listener == "" {
-		return false
-	}
-	return slices.ContainsFunc(gatewayapi.ParentRefs(o.Spec), func(ref gw.ParentReference) bool {
-		if !slices.Contains(host.Origins, gatewayapi.Parent(o, &ref).Ref()) {
-			return false
-		}
-		if ref.SectionName != nil {
-			return string(*ref.SectionName) == host.Listener
-		}
-		return ref.Port != nil && uint32(*ref.Port) == x.port.number
-	})
-}
-
 // checkTakenRequests warns about the routes of a Gateway's listener that precede another object's redirect of all requests.
 func (x *clearHost) checkTakenRequests(objects *snapshot.Snapshot, host *ir.VirtualHost) {
 	if host.Listener == "" {
@@ -317,7 +306,7 @@ func (x *clearHost) checkTakenRequests(objects *snapshot.Snapshot, host *ir.Virt
 		}
 		ref := r.Origins[0]
 		isReported[ref] = true
-		if o := objects.Get(ref.GroupKind(), ref.Namespace, ref.Name); o != nil && !x.namesListener(objects, host, r) {
+		if o := objects.Get(ref.GroupKind(), ref.Namespace, ref.Name); o != nil && !gatewayapi.NamesListener(objects, r, host, x.port.number) {
 			message := fmt.Sprintf("the route is served in clear text on listener %q of %s, because it takes precedence over the redirect to HTTPS of %s",
 				host.Listener, cmp.Or(host.Origins...), redirect)
 			x.diagnostics = append(x.diagnostics, o.About(snapshot.Warning, codeTakesClearText, "spec.parentRefs", message, codeTakesClearText.Cure))

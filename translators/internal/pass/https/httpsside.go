@@ -19,7 +19,7 @@ type secureHost struct {
 	port uint32
 	// certificate is set if the host also serves Ingresses or Mappings for names that it may have no certificate for.
 	certificate *ir.Secret
-	// verifiesClients is set if the listener requires client certificates, unless it lacks their CA.
+	// verifiesClients is set if the listener requires client certificates, unless it is closed and keeps clear text.
 	verifiesClients bool
 	// closed is set for a listener that is not served. host then only names that listener, and has no routes.
 	closed *ir.SectionFragment
@@ -84,7 +84,7 @@ func newHTTPSSide(objects *snapshot.Snapshot, p *ir.Program, guards *listenerGua
 		// The host is new in each compile, so the redirects follow an edit of the listener's policies.
 		v := &ir.VirtualHost{Listener: section.Listener, Origins: []ir.Origin{section.Origin.Ref}}
 		s := secureHost{domain: section.Hostname, host: v, port: section.PublicPort, closed: section}
-		s.verifiesClients = section.Demanding && !section.LacksCA
+		s.verifiesClients = section.Demanding && !section.KeepsClearText && !guards.drafts[section.Gateway]
 		gateway := section.Gateway
 		if section.WithIngresses {
 			gateway = ir.Origin{}
@@ -170,6 +170,9 @@ func (x *httpsSide) serves(s secureHost, r *ir.Route) bool {
 	if s.certificate == nil || isGatewayAPI(r.Origins[0]) || slices.Contains(s.host.Origins, r.Origins[0]) {
 		return true
 	}
+	if r.ClearText == ir.ClearTextForbiddenElsewhere && x.isAssumed(s.certificate) {
+		return true
+	}
 	leaf, isParsed := x.leaves[s.certificate]
 	if !isParsed {
 		leaf = ir.FirstCertificate(s.certificate.Certificate)
@@ -177,4 +180,12 @@ func (x *httpsSide) serves(s secureHost, r *ir.Route) bool {
 	}
 	lacksCertificate := func(name string) bool { return leaf == nil || leaf.VerifyHostname(name) != nil }
 	return !slices.ContainsFunc(r.Match.HostsOn([]string{s.domain}), lacksCertificate)
+}
+
+// isAssumed reports whether a certificate is a command's placeholder, whose names are unknown.
+func (x *httpsSide) isAssumed(certificate *ir.Secret) bool {
+	return slices.ContainsFunc(certificate.Sources, func(ref ir.Origin) bool {
+		o := x.objects.Get(ref.GroupKind(), ref.Namespace, ref.Name)
+		return o != nil && o.Assumed
+	})
 }

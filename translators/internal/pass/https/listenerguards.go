@@ -17,9 +17,16 @@ import (
 // be a way around the client certificates, the authentication or the allowlist of the HTTPS listener.
 
 var codeOpenWithoutCA = snapshot.Notice.Code("CH-GATEWAY-052", "A route is served in clear text while a CA is missing",
-	"An HTTPS listener requires client certificates, so the HTTP listener would redirect the routes that they share. While the HTTPS listener has "+
-		"no usable CA certificate, Gateway API requires the HTTP listener to keep serving. Those routes then accept every client.",
+	"The Gateway's spec.tls.frontend requires client certificates, so the HTTP listener would redirect the routes that it shares with an "+
+		"HTTPS listener. While that field has no usable CA certificate, Gateway API requires the HTTP listener to keep serving. "+
+		"Those routes then accept every client.",
 	"Supply the CA certificate, or set sectionName in the route's parentRefs to the HTTPS listener.")
+
+var codeRedirectLoops = snapshot.Notice.Code("CH-GATEWAY-054", "A redirect to HTTPS can loop behind a proxy",
+	"An HTTPS listener has a guard, so the HTTP listener redirects the routes that they share. With trustedHops, any peer can claim HTTPS "+
+		"in X-Forwarded-Proto, so the claim does not stop the redirect. The clients of a proxy that terminates TLS are redirected forever.",
+	"To serve the proxy's requests without that guard, name both listeners with sectionName in the route's parentRefs, or replace "+
+		"trustedHops with trustedProxies. To serve only HTTPS, name only that listener.")
 
 // listenerGuards has the guards of the Gateways' listeners in one compile.
 type listenerGuards struct {
@@ -73,7 +80,7 @@ func hasDraftSettings(objects *snapshot.Snapshot, o *snapshot.Object) bool {
 
 // awaitsCA is false for a listener that is closed only because an error could hide its clientValidation.
 func awaitsCA(s *ir.SectionFragment) bool {
-	return s.Demanding && s.LacksCA && !slices.Contains(s.FailedSettings, "clientValidation")
+	return s.Demanding && s.KeepsClearText && !slices.Contains(s.FailedSettings, "clientValidation")
 }
 
 func (x *listenerGuards) attaches(route ir.Origin, s *ir.SectionFragment) bool {
@@ -126,4 +133,22 @@ func (x *clearHost) guardedDomains(guards *listenerGuards, host *ir.VirtualHost,
 		}
 	}
 	return isGuarded
+}
+
+// warnAboutLoop reports a rule that is redirected to a guarded listener on a port whose proxies cannot claim HTTPS.
+func (x *clearHost) warnAboutLoop(objects *snapshot.Snapshot, r *ir.Route) {
+	ref := r.Origins[0]
+	o := objects.Get(ref.GroupKind(), ref.Namespace, ref.Name)
+	if o == nil || !x.port.countsProxies {
+		return
+	}
+	path := "spec"
+	message := "clear text is redirected to a guarded HTTPS listener, and that redirect loops if a proxy of trustedHops terminates TLS"
+	help := "To serve the proxy's requests without that guard, replace trustedHops with trustedProxies."
+	if isGatewayAPI(ref) {
+		path = "spec.parentRefs"
+		message = "without a sectionName for the HTTP listener, " + message
+		help = codeRedirectLoops.Cure
+	}
+	x.diagnostics = append(x.diagnostics, o.About(snapshot.Warning, codeRedirectLoops, path, message, help))
 }
