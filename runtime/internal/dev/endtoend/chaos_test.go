@@ -45,6 +45,12 @@ type gatewayProcess struct {
 
 func startGatewayProcess(t *testing.T, files map[string]string, more ...string) *gatewayProcess {
 	t.Helper()
+	return startGatewayProgram(t, ownProgram(t), files, more...)
+}
+
+// startGatewayProgram is startGatewayProcess for the binary of any release.
+func startGatewayProgram(t *testing.T, program string, files map[string]string, more ...string) *gatewayProcess {
+	t.Helper()
 	envoy := testenv.Envoy(t)
 	p := porttest.Free(t, 4)
 	m := &gatewayProcess{gateway: &gateway{t: t, dir: t.TempDir(), health: p[0], admin: p[1]}, ads: p[3]}
@@ -60,7 +66,7 @@ func startGatewayProcess(t *testing.T, files map[string]string, more ...string) 
 	ports := gatewaytest.Ports{Health: m.health, Admin: m.admin, Ready: p[2], ADS: m.ads}
 	m.args = ports.Args([]string{"serve", m.dir}, "--envoy-concurrency", "2", "--state-dir", m.state, "--envoy", envoy, "--envoy-outlives")
 	m.args = append(m.args, more...)
-	m.launch()
+	m.launchProgram(program)
 	t.Cleanup(func() {
 		m.process.StopCleanly()
 		gatewaytest.PrintIfFailed(t, m.logText())
@@ -71,11 +77,17 @@ func startGatewayProcess(t *testing.T, files map[string]string, more ...string) 
 
 func (m *gatewayProcess) launch() {
 	m.t.Helper()
+	m.launchProgram(ownProgram(m.t))
+}
+
+// ownProgram returns the test binary, which TestMain can run as Chancery.
+func ownProgram(t testing.TB) string {
+	t.Helper()
 	self, err := os.Executable()
 	if err != nil {
-		m.t.Fatal(err)
+		t.Fatal(err)
 	}
-	m.launchProgram(self)
+	return self
 }
 
 func (m *gatewayProcess) launchProgram(path string) {

@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/dev/gatewaytest"
-	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
@@ -86,7 +85,7 @@ func (s *incrementalSite) start(splitMode bool) {
 }
 
 func TestIncrementalListenersSurviveARestartAndARollback(t *testing.T) {
-	previous := kubetest.Program(t, "chancery", "chancery-8d451205")
+	previous := previousRelease(t)
 	for _, splitMode := range []bool{false, true} {
 		t.Run(fmt.Sprint("split mode=", splitMode), func(t *testing.T) {
 			s := &incrementalSite{t: t, ca: newTestCA(t), port: porttest.Free(t, 1)[0]}

@@ -12,14 +12,13 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
 
-func TestRandomLetterCasesServeOnlyThePermittedClients(t *testing.T) {
-	t.Parallel()
+// randomRuleGuards returns hosts with four rules, and for each host the guard of each rule, which can be empty.
+func randomRuleGuards(hosts int) (objects []string, sites []map[string]string) {
 	const none, limit = "", "localRateLimit: {requests: 10000, unit: Second}"
 	guards := []string{withKey, officeOnly, "ipAllow: [127.0.0.0/8]", "ipDeny: [127.0.0.1]", "ipDeny: [192.0.2.7]", limit, "apiKey: {secretRef: {name: absent}}"}
 	random := rand.New(rand.NewPCG(1, 2))
 	pick := func(words ...string) string { return words[random.IntN(len(words))] }
-	sites := make([]map[string]string, testenv.Effort(24, 80, 300))
-	var objects []string
+	sites = make([]map[string]string, hosts)
 	for i := range sites {
 		name := fmt.Sprint("r", i)
 		sites[i] = map[string]string{"admin": pick(guards...), "export": pick(guards...), "keys": pick(guards...), "root": pick(none, pick(guards...))}
@@ -31,6 +30,12 @@ func TestRandomLetterCasesServeOnlyThePermittedClients(t *testing.T) {
 			}
 		}
 	}
+	return objects, sites
+}
+
+func TestRandomLetterCasesServeOnlyThePermittedClients(t *testing.T) {
+	t.Parallel()
+	objects, sites := randomRuleGuards(testenv.Effort(24, 80, 300))
 	s := startCompared(t, objects...)
 	served := 0
 	for i, site := range sites {
@@ -57,7 +62,7 @@ func TestRandomLetterCasesServeOnlyThePermittedClients(t *testing.T) {
 				switch {
 				case got && !(own && passes(c.wider)):
 					t.Errorf("%v: %s serves a client with %v that %s or %s rejects", site, c.spelled, headers, c.own, c.wider)
-				case own && !got && c.widerGuard == none:
+				case own && !got && c.widerGuard == "":
 					t.Errorf("%v: %s rejects a client with %v that %s serves", site, c.spelled, headers, c.own)
 				}
 			}

@@ -50,10 +50,15 @@ type comparedSite struct {
 	program *ir.Program
 }
 
+// withBackends completes the objects of siteWithRules.
+func (s guardedSite) withBackends(objects []string) string {
+	return join(append(objects, s.listeners(), patientModule, guardSecret(guardKey), routesAt("ready", "/ready"),
+		service("web", newBackend(s.t, "web", nil)), service("links", newBackend(s.t, "links", nil)))...)
+}
+
 func startCompared(t *testing.T, objects ...string) comparedSite {
 	s := guardedSite{t, porttest.Free(t, 2)}
-	input := join(append(objects, s.listeners(), patientModule, guardSecret(guardKey), routesAt("ready", "/ready"),
-		service("web", newBackend(t, "web", nil)), service("links", newBackend(t, "links", nil)))...)
+	input := s.withBackends(objects)
 	start(t, map[string]string{"all.yaml": input})
 	s.await("/ready", 200)
 	plane := newControlPlane(t, "", nil)
@@ -188,8 +193,8 @@ func testOverlapsAndSpellings(t *testing.T) {
 	}
 }
 
-func TestRandomOverlapsKeepTheGuardAndArePredicted(t *testing.T) {
-	t.Parallel()
+// randomOverlaps returns hosts whose guarded /admin overlaps other rules, and 40 targets of send for each host.
+func randomOverlaps(hosts int) (objects, targets []string) {
 	open := []string{
 		ruleFor("root", onPrefix("/"), toWeb), ruleFor("links", onPrefix("/"), toLinks), ruleFor("wide-beta", betaHeader, toWeb),
 		ruleFor("beta", onPrefix("/admin")+", "+betaHeader, toWeb), ruleFor("scripts", onRegex(`.*\.js`), toWeb),
@@ -198,20 +203,29 @@ func TestRandomOverlapsKeepTheGuardAndArePredicted(t *testing.T) {
 	}
 	random := rand.New(rand.NewPCG(1, 2))
 	pick := func(words ...string) string { return words[random.IntN(len(words))] }
-	sites := make([]string, testenv.Effort(8, 40, 200))
-	for i := range sites {
+	for i := range hosts {
 		rules := slices.DeleteFunc(slices.Clone(open), func(string) bool { return random.IntN(2) == 0 })
 		rules = append(rules, ruleFor("guarded", onPrefix("/admin"), toWeb))
 		random.Shuffle(len(rules), func(a, b int) { rules[a], rules[b] = rules[b], rules[a] })
-		sites[i] = siteWithRules(fmt.Sprint("r", i), pick(withKey, officeOnly), rules...)
+		objects = append(objects, siteWithRules(fmt.Sprint("r", i), pick(withKey, officeOnly), rules...))
+	}
+	for range 40 * hosts {
+		target := fmt.Sprint("r", random.IntN(hosts), ".test", pick("", "", "", "."), pick("", "", "/shop", "/x"), pick("/", "/", "//", "/;a/"),
+			pick("admin", "admin", "ADMIN", "admins"), pick("", "/", "/a", "/a.js", ";.js", "%2Fa", "/public/a.js"), pick("", "?a=/admin/public"), pick("", "|x-beta=1"))
+		targets = append(targets, target)
 	}
 	anyHost := v1Object("HTTPRoute", "any", "parentRefs: [{name: edge}], rules: ["+ruleFor("any", betaHeader, toWeb)+"]")
-	s := startCompared(t, append(sites, anyHost)...)
+	return append(objects, anyHost), targets
+}
+
+func TestRandomOverlapsKeepTheGuardAndArePredicted(t *testing.T) {
+	t.Parallel()
+	hosts := testenv.Effort(8, 40, 200)
+	objects, targets := randomOverlaps(hosts)
+	s := startCompared(t, objects...)
 	reachedOthers := 0
 	var observed []observation
-	for range 40 * len(sites) {
-		target := fmt.Sprint("r", random.IntN(len(sites)), ".test", pick("", "", "", "."), pick("", "", "/shop", "/x"), pick("/", "/", "//", "/;a/"),
-			pick("admin", "admin", "ADMIN", "admins"), pick("", "/", "/a", "/a.js", ";.js", "%2Fa", "/public/a.js"), pick("", "?a=/admin/public"), pick("", "|x-beta=1"))
+	for _, target := range targets {
 		got := s.send(target)
 		observed = append(observed, observation{target, got})
 		if got.status != 200 || got.echo.Backend != "web" {
@@ -224,7 +238,7 @@ func TestRandomOverlapsKeepTheGuardAndArePredicted(t *testing.T) {
 			t.Errorf("%s reaches the guarded Service as %s", target, path)
 		}
 	}
-	if reachedOthers < len(sites) {
+	if reachedOthers < hosts {
 		t.Errorf("only %d requests reach the Service", reachedOthers)
 	}
 	s.compareTest(observed)

@@ -1,16 +1,13 @@
 package golden
 
 import (
-	"encoding/base64"
 	"errors"
 	"flag"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -23,7 +20,6 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/settings"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/source/files"
-	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators"
 )
 
@@ -158,18 +154,9 @@ func (c goldenCase) objects(t *testing.T, s *settings.Settings, file string) *sn
 		t.Fatalf("%s is missing or empty", c.path(file))
 	}
 	// Unlike a command, this applies no schema of Gateway API, so that a case can have values that a cluster's older CRDs admit.
-	objects, err := files.Load([]string{"-"}, strings.NewReader(placeholders().Replace(text)))
+	objects, err := files.Load([]string{"-"}, strings.NewReader(FillPlaceholders(text)))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return installation.Of(s).Select(objects)
 }
-
-// placeholders fills in two key pairs in base64, and the first certificate as a quoted string.
-var placeholders = sync.OnceValue(func() *strings.Replacer {
-	encode := base64.StdEncoding.EncodeToString
-	cert, key := testenv.Certificate{Names: []string{"*.example.com", "example.com"}}.Issue()
-	cert2, key2 := testenv.Certificate{Names: []string{"*.example.net", "example.net"}}.Issue()
-	quoted := strconv.Quote(string(cert))
-	return strings.NewReplacer("$PEM", quoted, `"$TRUST"`, quoted, "$CERT2", encode(cert2), "$KEY2", encode(key2), "$CERT", encode(cert), "$KEY", encode(key))
-})

@@ -1,3 +1,4 @@
 // Package golden runs the cases of testdata/cases through the evaluator, with their policies, Tenants, fallbacks and Rego
-// translators. It has only tests, and they need no Envoy. .github/CONTRIBUTING.md describes the files of a case.
+// translators. Its tests need no Envoy. testdata/README.md describes the files of a case, which the comparison of releases
+// reads too.
 package golden

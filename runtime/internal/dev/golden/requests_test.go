@@ -2,7 +2,6 @@ package golden
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -42,28 +41,10 @@ func checkRequests(t *testing.T, c goldenCase, r *translators.Result) {
 	}
 }
 
-// requestOption matches the flags of `chancery explain` that a line can have. A value extends to the next flag.
-var requestOption = regexp.MustCompile(` (-H|--client-address|--as) `)
-
 func predict(p *routetest.Predictor, text string) (*routetest.Prediction, error) {
-	parts := requestOption.Split(text, -1)
-	method, url, _ := strings.Cut(parts[0], " ")
-	request := &routetest.Request{Method: method, URL: url}
-	var headers []string
-	for i, option := range requestOption.FindAllStringSubmatch(text, -1) {
-		value := strings.Trim(strings.TrimSpace(parts[i+1]), `"`)
-		switch option[1] {
-		case "-H":
-			headers = append(headers, value)
-		case "--client-address":
-			request.ClientAddress = value
-		case "--as":
-			identity, err := routetest.ParseIdentity(value)
-			if err != nil {
-				return nil, err
-			}
-			request.As = identity
-		}
+	request, headers, err := ParseRequest(text)
+	if err != nil {
+		return nil, err
 	}
 	parsed, err := request.Parse(headers...)
 	if err != nil {
