@@ -45,6 +45,7 @@ var raced = map[string]struct{ only, except string }{
 	"runtime/internal/server/status":    {except: "OutcomesEqualThoseOfANewLeader"},
 	"runtime/internal/proxy/supervisor": {},
 	"runtime/internal/server/webhook":   {except: "ScopedReview"},
+	"runtime/internal/system/logqueue":  {},
 	"snapshot":                          {},
 	"snapshot/source/consul":            {},
 	"snapshot/source/files":             {except: "TestBig|LargeListIsStreamed"},

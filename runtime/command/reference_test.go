@@ -39,7 +39,7 @@ func TestReferencePages(t *testing.T) {
 	values, valuesErr := os.ReadFile("../deploy/chart/values.yaml")
 	chart, chartErr := docgen.ChartValues(string(values))
 	metricsPage, metricsErr := docgen.Metrics(gatewayMetrics().Describe, new(server.PolicyMetrics).Describe, webhook.NewMeasures(nil).Describe, wasm.Metrics{}.Describe,
-		new(brake.Brake).Describe, auditlog.New(nil, "").Dropped.Describe)
+		new(brake.Brake).Describe, auditlog.New(nil, "").Dropped.Describe, metrics.DroppedLogLines(nil).Describe)
 	schema, schemaErr := os.ReadFile("../../translators/ir/schema.json")
 	irPage, irErr := docgen.IR(schema)
 	rego, regoErr := docgen.Rego()

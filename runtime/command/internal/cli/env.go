@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/settings"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/logqueue"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/redact"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/report"
@@ -27,6 +28,8 @@ type Env struct {
 	OwnsStderr bool
 	// RunsServer is set for the commands that run a gateway or a part of it.
 	RunsServer bool
+	// LogQueue is Err in a server that owns standard error, and otherwise nil.
+	LogQueue *logqueue.Queue
 	// Version is the release of Chancery.
 	Version string
 	// Settings is nil until the flags have been parsed.

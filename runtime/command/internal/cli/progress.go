@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/system/logqueue"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/redact"
 	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
@@ -109,8 +110,11 @@ func (w progressWriter) Write(data []byte) (int, error) {
 	return w.to.Write(data)
 }
 
-// unwrapped returns the writer below the redaction, the line breaks, the escapes and the progress line.
+// unwrapped returns the writer below the redaction, the line breaks, the escapes, the progress line and a server's queue.
 func unwrapped(w io.Writer) io.Writer {
+	if queue, ok := w.(*logqueue.Queue); ok {
+		w = queue.Out
+	}
 	if redacting, ok := w.(*redact.Writer); ok {
 		w = redacting.To
 	}

@@ -92,7 +92,7 @@ func serveApiext(ctx context.Context, env *cli.Env, service string, f *apiextFla
 		defer l.Close()
 		listeners = append(listeners, l)
 	}
-	log := newLogger(env.Err, env.Settings.LogLevel, env.Settings.LogFormat)
+	log := startLog(env)
 	server, err := newApiext(config, service, podNamespace(), f.selector, log)
 	if err != nil {
 		return cli.Failure("creating the Kubernetes client: %w", err)

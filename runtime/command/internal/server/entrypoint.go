@@ -42,7 +42,7 @@ One replica writes the status of objects.`,
 // entrypoint runs the gateway over a cluster until ctx ends.
 func (srv *process) entrypoint(ctx context.Context, ready func(gateway.Addresses)) error {
 	s := srv.Settings
-	log := newLogger(srv.Err, s.LogLevel, s.LogFormat)
+	log := startLog(srv.Env)
 	config, err := setup.ClusterConfig(srv.Env)
 	if err != nil {
 		return cli.Usage("entrypoint needs a Kubernetes cluster: %w; set KUBECONFIG, or use \"chancery serve PATH...\" with manifests in files", err)
@@ -111,7 +111,11 @@ func (srv *process) entrypoint(ctx context.Context, ready func(gateway.Addresses
 	}
 	if s.AuditRecord {
 		pod, _ := os.Hostname() // "" if unknown
-		srv.audit = auditlog.New(srv.Err, pod)
+		out := srv.Err
+		if srv.LogQueue != nil { // The record has its own queue, which drops no routes or rules.
+			out = srv.LogQueue.Out
+		}
+		srv.audit = auditlog.New(out, pod)
 		g.Recorder = srv.audit
 		g.Collectors = append(g.Collectors, srv.audit.Dropped)
 		stop := srv.audit.Start(election, log)

@@ -4,10 +4,16 @@ import (
 	"context"
 	"fmt"
 	"io"
+	stdlog "log"
 	"log/slog"
 	"maps"
+	"os"
 	"slices"
 	"strings"
+
+	"github.com/go-logr/logr"
+	"google.golang.org/grpc/grpclog"
+	"k8s.io/klog/v2"
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/report"
@@ -66,6 +72,21 @@ func (srv *process) logDiagnostics(log *slog.Logger, appeared, vanished []snapsh
 	}
 	write(vanished, "diagnostic resolved", "resolved: ")
 	write(appeared, "finding", "")
+}
+
+// startLog returns the logger of a server. It also directs the logs of libraries, which would wait for standard error, to the queue.
+func startLog(env *cli.Env) *slog.Logger {
+	log := newLogger(env.Err, env.Settings.LogLevel, env.Settings.LogFormat)
+	if env.LogQueue == nil {
+		return log
+	}
+	env.LogQueue.ReportTo(log)
+	stdlog.SetOutput(env.LogQueue) // net/http and slog.Default use it.
+	klog.SetLogger(logr.FromSlogHandler(log.Handler()))
+	if os.Getenv("GRPC_GO_LOG_SEVERITY_LEVEL") == "" { // That variable asks for gRPC's own debug log.
+		grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, env.LogQueue))
+	}
+	return log
 }
 
 func newLogger(w io.Writer, level, format string) *slog.Logger {

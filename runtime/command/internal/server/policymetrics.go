@@ -1,8 +1,8 @@
 package server
 
 import (
-	"io"
 	"os"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -105,13 +105,19 @@ func (m *PolicyMetrics) Collect(out chan<- prometheus.Metric) {
 func (srv *process) exceptions() []*api.Exception { return srv.admitter.Load().Exceptions() }
 
 // decisionLog opens the decision log. It returns a nil log without --policy-log.
-func (srv *process) decisionLog() (*decision.Log, io.Closer, error) {
+func (srv *process) decisionLog() (log *decision.Log, closeLog func(), err error) {
 	if srv.Settings.PolicyLog == "" {
-		return nil, io.NopCloser(nil), nil
+		return nil, func() {}, nil
 	}
 	f, err := os.OpenFile(srv.Settings.PolicyLog, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o640)
 	if err != nil {
 		return nil, nil, cli.Usage("--policy-log: %w", err)
 	}
-	return decision.New(f, 4096, load.List(srv.Settings.PolicyLogMask)), f, nil
+	log = decision.New(f, 4096, load.List(srv.Settings.PolicyLogMask))
+	return log, func() {
+		// An unread pipe, such as /dev/stderr, must not block the exit. A regular file takes no deadline, and needs none.
+		_ = f.SetWriteDeadline(time.Now().Add(2 * time.Second))
+		log.Close()
+		f.Close()
+	}, nil
 }

@@ -41,7 +41,7 @@ The files are read again for each connection.`,
 				return cli.Usage("proxy needs an Envoy binary; remove --envoy none")
 			}
 			return gatewayStatus(gateway.RunProxy(c.Context(), gateway.ProxyOptions{
-				Settings: s, ControlPlane: args[0], Envoy: envoy, EnvoyOutput: env.Out, Log: newLogger(env.Err, s.LogLevel, s.LogFormat),
+				Settings: s, ControlPlane: args[0], Envoy: envoy, EnvoyOutput: env.Out, Log: startLog(env), LogQueue: env.LogQueue,
 			}))
 		},
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/modules"
 	"github.com/chancery-gateway/chancery/runtime/internal/proxy/supervisor"
 	"github.com/chancery-gateway/chancery/runtime/internal/server/gateway"
+	"github.com/chancery-gateway/chancery/runtime/internal/server/metrics"
 	"github.com/chancery-gateway/chancery/runtime/internal/server/pipeline"
 	"github.com/chancery-gateway/chancery/runtime/internal/settings"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -55,7 +56,7 @@ Default ports:
 // serve runs the gateway over the paths until ctx ends.
 func (srv *process) serve(ctx context.Context, paths []string, ready func(gateway.Addresses)) error {
 	s := srv.Settings
-	log := newLogger(srv.Err, s.LogLevel, s.LogFormat)
+	log := startLog(srv.Env)
 	source, err := srv.watchFiles(paths, log)
 	if err != nil {
 		return &cli.Status{Code: cli.ExitUsage, Err: err}
@@ -110,15 +111,13 @@ func (srv *process) gateway(ctx context.Context, o gateway.Options) error {
 	if err := srv.watchPolicies(ctx, o.StateDir, o.Replica, log); err != nil {
 		return err
 	}
-	decisions, closer, err := srv.decisionLog()
+	decisions, closeDecisions, err := srv.decisionLog()
 	if err != nil {
 		return err
 	}
 	srv.decisions = decisions
-	if decisions != nil {
-		defer closer.Close()
-		defer decisions.Close()
-	}
+	defer closeDecisions()
+	o.Collectors = append(o.Collectors, metrics.DroppedLogLines(srv.LogQueue))
 	o.Collectors = append(o.Collectors, &PolicyMetrics{set: srv.activeSet, log: decisions, exceptions: srv.exceptions, coverage: srv.coverage})
 	o.Coverage = srv.coverage
 	o.Policies = func() any { return srv.policyReport(srv.activeSet()) }

@@ -1,12 +1,15 @@
 package endtoend
 
 import (
+	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/dev/gatewaytest"
@@ -60,5 +63,65 @@ func TestGatewayServesWithASocketAsItsOutputAndAfterThatCloses(t *testing.T) {
 	// Each edit is logged. The first write to the closed socket still succeeds.
 	for _, name := range []string{"second", "third", "fourth"} {
 		addRoute(name)
+	}
+}
+
+// fullPipe returns the writing end of a pipe that is full, and that is never read.
+func fullPipe(t *testing.T) *os.File {
+	t.Helper()
+	reader, writer, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		reader.Close()
+		writer.Close()
+	})
+	raw, err := writer.SyscallConn()
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = raw.Control(func(fd uintptr) {
+		for isFull := false; !isFull; {
+			_, err := syscall.Write(int(fd), []byte("\n")) // The pipe does not block until a child inherits it.
+			isFull = errors.Is(err, syscall.EAGAIN)
+		}
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return writer
+}
+
+func TestGatewayAppliesEditsAndExitsWithABlockedStandardError(t *testing.T) {
+	t.Parallel()
+	p := porttest.Free(t, 4)
+	g := &gateway{t: t, dir: t.TempDir()}
+	g.write("base.yaml", clearTextListener(p[0]))
+	g.write("policy.yaml", `{apiVersion: chancery.dev/v1alpha1, kind: Policy, metadata: {name: p, namespace: default},
+  spec: {library: no_wildcard_hosts, enforcement: warn}}`)
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	ports := gatewaytest.Ports{Health: p[1], Admin: p[2], Ready: p[3]}
+	args := ports.Args([]string{"serve", g.dir}, "--state-dir", t.TempDir(), "--envoy", testenv.Envoy(t), "--policy-log", "/dev/stderr")
+	cmd := exec.Command(self, args...)
+	cmd.Env = append(os.Environ(), "CHANCERY_TEST_PROGRAM=1")
+	cmd.Stderr = fullPipe(t)
+	defer gatewaytest.Exec(t, cmd).StopCleanly()
+
+	for _, name := range []string{"first", "second", "third"} {
+		g.write(name+".yaml", object("Mapping", name, `hostname: "*", service: example.com, host_redirect: true, prefix: /`+name))
+		testenv.Eventually(t, name+" is served", func() bool { return plainStatus(p[0], "/"+name) == http.StatusMovedPermanently })
+	}
+	gatewaytest.AwaitReady(t, ports.Health)
+	response, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/metrics", ports.Health))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	if text, err := io.ReadAll(response.Body); err != nil || !strings.Contains(string(text), "\nchancery_log_lines_dropped_total 0\n") {
+		t.Errorf("the metrics lack the count of dropped lines: %v", err)
 	}
 }

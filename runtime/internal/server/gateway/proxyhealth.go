@@ -102,7 +102,9 @@ chancery_envoy_restarts %d
 chancery_container_memory_used_bytes %d
 # TYPE chancery_container_memory_limit_bytes gauge
 chancery_container_memory_limit_bytes %d
-`, number[ready], number[status.State == supervisor.Running], status.Restarts, usage.Used, usage.Limit)
+# TYPE chancery_log_lines_dropped_total counter
+chancery_log_lines_dropped_total %d
+`, number[ready], number[status.State == supervisor.Running], status.Restarts, usage.Used, usage.Limit, p.LogQueue.Dropped())
 	return err
 }
 
