@@ -8,6 +8,7 @@ package secretreach
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 )
@@ -43,6 +44,15 @@ func IsRecord(o *snapshot.Object) bool {
 	}
 	_, ok := o.Spec.(record)
 	return ok
+}
+
+// BindingOf returns the RoleBinding whose existence the object records. o may be nil.
+func BindingOf(o *snapshot.Object) (binding snapshot.Ref, exists bool) {
+	if !IsRecord(o) || !slices.Contains([]State{Bound, Denied}, State(o.Name)) {
+		return binding, false
+	}
+	name := o.Spec.(record).binding
+	return snapshot.Ref{Group: "rbac.authorization.k8s.io", Kind: "RoleBinding", Namespace: o.Namespace, Name: name}, true
 }
 
 // Check returns the reason why the Secrets of a namespace are out of reach, or nil if they are not or that is unknown. The view

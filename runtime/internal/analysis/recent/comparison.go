@@ -52,7 +52,7 @@ type comparison struct {
 
 // findEdits also compares revisions, because a policy or translator can go live long after its object has arrived.
 func (c *comparison) findEdits() {
-	for _, change := range c.now.input.Changes(c.old.input) {
+	for _, change := range c.addBindings(c.now.input.Changes(c.old.input)) {
 		if isEdit(change) {
 			c.addObject(c.markOf(change), change.Ref())
 		}

@@ -3,16 +3,16 @@ package recent
 import (
 	"time"
 
-	"github.com/chancery-gateway/chancery/policies/api"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/xdswrites"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 )
 
 // Recorder keeps the audit record. Its methods must not block.
 type Recorder interface {
-	// RecordResult receives each published result, between two compiles.
-	RecordResult(*translators.Result)
-	// RecordEdit receives each edit of a change that has an effect.
+	// RecordResult receives each published result, between two compiles, with the result of Modules.CompiledRevisions.
+	RecordResult(r *translators.Result, modules map[string]string)
+	// RecordEdit receives each edit of a change that has an effect, and each edit that can have one later.
 	RecordEdit(Edit)
 }
 
@@ -25,24 +25,35 @@ type Edit struct {
 	Ref       snapshot.Ref
 	// Object is the new version, or the last one after a deletion. It is nil if that is unreadable.
 	Object *snapshot.Object
+	// Previous is the version before the edit, or nil.
+	Previous *snapshot.Object
 }
 
 var operations = map[string]string{added: "CREATE", changed: "UPDATE", removed: "DELETE"}
 
-// recordEdits passes on the edits of objects. A Tenant or an exception takes effect even if no route changes.
+// recordEdits passes on the edits of objects.
 func (c *comparison) recordEdits(to Recorder, hasEffect bool) {
 	for _, e := range c.edits {
-		kind := e.object.GroupKind()
-		isRule := kind == api.KindTenant || kind == api.KindException
 		isObjectEdit := e.object != snapshot.Ref{} && !e.isExpiry
-		if !isObjectEdit || !(hasEffect || isRule) {
+		isRecorded := hasEffect || isAlwaysRecorded(e.object)
+		if !isObjectEdit || !isRecorded {
 			continue
 		}
-		source := c.now.input
+		kind := e.object.GroupKind()
+		recorded := Edit{Time: c.now.at, Operation: operations[e.mark], Ref: e.object}
+		recorded.Object = c.now.input.Get(kind, e.object.Namespace, e.object.Name)
+		recorded.Previous = c.old.input.Get(kind, e.object.Namespace, e.object.Name)
 		if e.mark == removed {
-			source = c.old.input
+			recorded.Object = recorded.Previous
 		}
-		o := source.Get(kind, e.object.Namespace, e.object.Name)
-		to.RecordEdit(Edit{Time: c.now.at, Operation: operations[e.mark], Ref: e.object, Object: o})
+		to.RecordEdit(recorded)
 	}
+}
+
+// isAlwaysRecorded reports whether an edit of the object has a record even if no route changes. A guard, grant or Tenant can decide
+// the access to a route that is created later. Most Services and Secrets, and other controllers' routes, never affect the gateway.
+func isAlwaysRecorded(ref snapshot.Ref) bool {
+	isCoreKind := ref.Group == ""
+	// A Translator has its record later, when its version goes live.
+	return !isCoreKind && !ref.IsRoute() && ref.GroupKind() != xdswrites.KindTranslator
 }

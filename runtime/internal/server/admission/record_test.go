@@ -77,7 +77,7 @@ deny contains input.object.metadata.annotations.token if input.object.metadata.a
 		// verdict is that of the annotation, and record is a regular expression. Each is empty if there must be none.
 		verdict, record string
 	}{
-		"allowed":         {document: plain, verdict: "allowed", record: `"user":"anna","operation":"CREATE","object":"HTTPRoute/shop/a","hash":"\w+","verdict":"allowed"`},
+		"allowed":         {document: plain, verdict: "allowed", record: `"user":"anna","operation":"CREATE","object":"HTTPRoute/shop/a","hash":"\w+","revision":"\w+","verdict":"allowed"`},
 		"denied":          {document: withToken("a"), verdict: "denied", record: denial},
 		"denied dry run":  {document: withToken("a"), dryRun: true, verdict: "denied", record: `"dry_run":true.*` + denial},
 		"allowed dry run": {document: plain, dryRun: true, verdict: "allowed"},

@@ -67,6 +67,10 @@ func (l *Log) Start(election Election, log *slog.Logger) (stop func()) {
 	go func() {
 		defer close(flushed)
 		l.writeEvents(ctx)
+		// The exit would cut a line that the state's goroutine starts later.
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.out = io.Discard
 	}()
 	return func() {
 		cancel()
@@ -103,6 +107,8 @@ type record struct {
 	Time     string `json:"time"`
 	Pod      string `json:"pod"`
 	Sequence uint64 `json:"seq"`
+	// Severity is for Google's Cloud Logging, which labels a line of standard error without one as an error.
+	Severity string `json:"severity"`
 	// Part and Parts are set if Findings or Routes need several lines.
 	Part  int `json:"part,omitzero"`
 	Parts int `json:"parts,omitzero"`
@@ -110,10 +116,13 @@ type record struct {
 	User      string `json:"user,omitzero"`
 	Operation string `json:"operation,omitzero"`
 	DryRun    bool   `json:"dry_run,omitzero"`
+	Removes   bool   `json:"removes,omitzero"`
 	Object    string `json:"object,omitzero"`
 	Group     string `json:"group,omitzero"`
 	Policy    string `json:"policy,omitzero"`
+	UID       string `json:"uid,omitzero"`
 	Hash      string `json:"hash,omitzero"`
+	Revision  string `json:"revision,omitzero"`
 	Verdict   string `json:"verdict,omitzero"`
 	Ended     bool   `json:"ended,omitzero"`
 
@@ -127,9 +136,11 @@ func formatTime(t time.Time) string { return t.UTC().Format(timeFormat) }
 // write waits until the lines of a record are written. It reports whether all were.
 func (l *Log) write(r record) (isWritten bool) {
 	r.Pod = l.pod
+	r.Severity = "INFO"
 	for _, name := range []*string{&r.Pod, &r.User, &r.Operation, &r.Object, &r.Group, &r.Policy} {
 		*name = abbreviate.Text(*name, maxNameBytes)
 	}
+	r.UID = abbreviate.Text(r.UID, maxUIDBytes)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	isWritten = true

@@ -34,6 +34,7 @@ type pod struct {
 	history   *recent.History
 	evaluator evaluate.Evaluator
 	objects   *snapshot.Snapshot
+	modules   map[string]string
 	isLeader  atomic.Bool
 	output    gatewaytest.Log
 	// read is the length of the output that the test has seen.
@@ -41,6 +42,8 @@ type pod struct {
 }
 
 func (p *pod) Leading() bool { return p.isLeader.Load() }
+
+func (p *pod) CompiledRevisions() map[string]string { return p.modules }
 
 func route(name, match string) string {
 	return objecttest.Manifest("HTTPRoute", "shop/"+name,
@@ -57,7 +60,7 @@ func startPod(t *testing.T) *pod {
 	p.isLeader.Store(true)
 	p.log = New(&p.output, "pod")
 	t.Cleanup(p.log.Start(p, slog.New(slog.NewTextHandler(&p.output, nil))))
-	p.history = recent.New(recent.Options{PlatformNamespaces: []string{"edge"}, Recorder: p.log, Log: slog.New(slog.DiscardHandler)})
+	p.history = recent.New(recent.Options{PlatformNamespaces: []string{"edge"}, Modules: p, Recorder: p.log, Log: slog.New(slog.DiscardHandler)})
 	p.publish(objecttest.Manifest("GatewayClass", "/c", "controllerName: chancery.dev/gateway-controller"),
 		objecttest.Manifest("Gateway", "edge/g", "gatewayClassName: c, listeners: [{name: http, port: 8080, protocol: HTTP, allowedRoutes: {namespaces: {from: All}}}]"),
 		objecttest.Manifest("Service", "shop/web", "ports: [{port: 80}]"), route("a", "{}"), route("b", "{}"))
@@ -111,6 +114,7 @@ func parse(t *testing.T, text string) (all []record) {
 		if err := json.Unmarshal([]byte(line), &r); err != nil || len(line) > 16<<10 {
 			t.Fatalf("a line of %d bytes, with error %v: %.500s", len(line), err, line)
 		}
+		testenv.Equal(t, "severity", r.Severity, "INFO")
 		all = append(all, r)
 	}
 	return all
@@ -183,6 +187,7 @@ func TestRecordsOfEditsAddUpToTheListOfRoutes(t *testing.T) {
 				for i := range rows {
 					rows[i].Position = ""
 				}
+				rows = withoutWildcardCopies(rows)
 				if len(rows) > 0 {
 					want[ref.String()] = string(encode(rows))
 				}
@@ -241,7 +246,7 @@ func TestSecretHasNoHash(t *testing.T) {
 	secret := objecttest.Decode(t, objecttest.GuardSecret("shop"))
 	log.RecordEdit(recent.Edit{Operation: "UPDATE", Ref: secret.Ref, Object: secret})
 	log.Start(nil, slog.Default())()
-	if r := parse(t, output.String()); len(r) != 1 || r[0].Hash != "" {
+	if r := parse(t, output.String()); len(r) != 1 || r[0].Hash != "" || r[0].Revision != "" {
 		t.Errorf("got %s", output.String())
 	}
 }
@@ -259,7 +264,8 @@ func TestLongRecordsAreSplitAndAbridged(t *testing.T) {
 		findings = append(findings, Finding{Code: "CH-X-001", Policy: fmt.Sprint("p", i)})
 		limits[fmt.Sprint("Kind", i)] = i
 	}
-	annotations := log.RecordAdmission(Admission{User: escaped, Operation: escaped, Ref: snapshot.Ref{Name: escaped}, Findings: findings})
+	annotations := log.RecordAdmission(Admission{User: escaped, Operation: escaped, Ref: snapshot.Ref{Name: escaped}, Findings: findings,
+		Object: &snapshot.Object{UID: escaped}, Removes: true})
 	log.Start(nil, slog.Default())()
 	parts, written := parse(t, output.String()), 0
 	for i, part := range parts {

@@ -22,6 +22,8 @@ type Admission struct {
 	User, Operation string
 	DryRun          bool
 	Ref             snapshot.Ref
+	// Removes is set for the request that starts the object's deletion, or that takes it out of the installation.
+	Removes bool
 	// Object is nil if it cannot be decoded.
 	Object   *snapshot.Object
 	Verdict  string
@@ -44,8 +46,10 @@ func (l *Log) RecordAdmission(a Admission) map[string]string {
 	}
 	// Flux repeats a dry run of each object at every sync. After a denied one, it sends no other request.
 	if !a.DryRun || a.Verdict == Denied {
-		l.enqueue(record{Audit: "admission", Time: formatTime(time.Now()), User: a.User, Operation: a.Operation, DryRun: a.DryRun,
-			Object: a.Ref.String(), Hash: hashOf(a.Object), Verdict: a.Verdict, Findings: findings})
+		r := record{Audit: "admission", Time: formatTime(time.Now()), User: a.User, Operation: a.Operation, DryRun: a.DryRun,
+			Object: a.Ref.String(), Removes: a.Removes, Verdict: a.Verdict, Findings: findings}
+		r.identify(a.Object)
+		l.enqueue(r)
 	}
 	annotations := map[string]string{"verdict": a.Verdict}
 	if len(findings) == 0 {
@@ -61,13 +65,10 @@ func (l *Log) RecordAdmission(a Admission) map[string]string {
 
 // RecordEdit implements recent.Recorder.
 func (l *Log) RecordEdit(e recent.Edit) {
-	l.enqueue(record{Audit: "change", Time: formatTime(e.Time), Operation: e.Operation, Object: e.Ref.String(), Hash: hashOf(e.Object)})
-}
-
-// hashOf returns "" for a Secret, whose hash would let a reader test guesses of a password. o may be nil.
-func hashOf(o *snapshot.Object) string {
-	if o == nil || o.GroupKind() == snapshot.KindSecret {
-		return ""
+	if raisesOnlyGeneration(e.Previous, e.Object) { // No user has requested an update, and the deletion gets its record later.
+		return
 	}
-	return o.Hash.String()
+	r := record{Audit: "change", Time: formatTime(e.Time), Operation: e.Operation, Object: e.Ref.String()}
+	r.identify(e.Object)
+	l.enqueue(r)
 }

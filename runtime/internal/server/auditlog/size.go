@@ -15,6 +15,7 @@ import (
 // maxContentBytes of findings, routes or settings, it stays below that size.
 const (
 	maxNameBytes    = 400
+	maxUIDBytes     = 40
 	maxContentBytes = 8 << 10
 )
 

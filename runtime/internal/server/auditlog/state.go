@@ -17,6 +17,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/inventory"
 	"github.com/chancery-gateway/chancery/snapshot/delay"
 	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/wasm"
 )
 
 const (
@@ -34,11 +35,13 @@ type publication struct {
 	exceptions []*api.Exception
 	// tenancy may be nil.
 	tenancy *api.Tenancy
+	// modules has the revision of each translator, by its name.
+	modules map[string]string
 }
 
 // RecordResult implements recent.Recorder.
-func (l *Log) RecordResult(r *translators.Result) {
-	p := &publication{result: r}
+func (l *Log) RecordResult(r *translators.Result, modules map[string]string) {
+	p := &publication{result: r, modules: modules}
 	// The next compile replaces the admitter's rules, so they are read now.
 	if admitter := coverage.AdmitterOf(r); admitter != nil && admitter.Set() != nil {
 		p.policies = admitter.Policies()
@@ -168,7 +171,7 @@ func (p *publication) addRoutes(to map[subject][]json.RawMessage, follower *inve
 	in.Admitted = cmp.Or(in.Admitted, in.Snapshot)
 	for ref, rows := range follower.Next(in) {
 		var content []json.RawMessage
-		for _, row := range rows {
+		for _, row := range withoutWildcardCopies(rows) {
 			row.Position = ""
 			content = append(content, encodeAbridged(row))
 		}
@@ -183,6 +186,12 @@ type policySettings struct {
 	Revision string `json:"revision"`
 	// Broken is the code of the error that keeps the policy from being evaluated.
 	Broken string `json:"broken,omitzero"`
+}
+
+// translatorSettings have only a digest of the configuration, which can hold credentials.
+type translatorSettings struct {
+	Digest   string `json:"digest"`
+	Revision string `json:"revision"`
 }
 
 func (p *publication) addRules(to map[subject][]json.RawMessage, now time.Time) {
@@ -206,6 +215,11 @@ func (p *publication) addRules(to map[subject][]json.RawMessage, now time.Time) 
 		if now.Before(x.Expiry) { // An expiry causes a publication.
 			add(x.Object.Ref.String(), "", x.Spec)
 		}
+	}
+	for name, revision := range p.modules {
+		code, configuration := wasm.SplitRevision(revision)
+		// The name starts with the Translator's namespace. A Wasm module of --modules has none.
+		add("Translator/"+name, "", translatorSettings{Digest: code, Revision: configuration})
 	}
 	if p.tenancy == nil {
 		return
