@@ -22,6 +22,9 @@ func TestIndexChangesNoTrace(t *testing.T) {
 			if got, want := index.Simulate(p, r), Simulate(p, r); !reflect.DeepEqual(got, want) {
 				t.Fatalf("%s:\n got %+v\nwant %+v", r, got, want)
 			}
+			if got, want := hostRank(&index, p, r, l), hostRank(nil, p, r, l); got != want {
+				t.Fatalf("%s: the host has rank %d, want %d", r, got, want)
+			}
 		}
 	}
 }
@@ -37,4 +40,23 @@ func TestIndexReadsOnlyTheRoutesOfTheHostAndPath(t *testing.T) {
 	index := Index{routes: map[*ir.VirtualHost]*ir.PathIndex[string]{}}
 	got := index.candidates(&ir.VirtualHost{Routes: routes}, &normalizedRequest{authority: "H3.test:80", path: "/App/7/cart"})
 	testenv.Equal(t, "routes", got, []*ir.Route{routes[7], routes[14]})
+}
+
+func TestIndexChoosesAListenerByTheChainsAndConditionsOfOneHost(t *testing.T) {
+	t.Parallel()
+	listener, vhost := &ir.Listener{}, &ir.VirtualHost{}
+	onHost := func(kind ir.ValueKind, value string) *ir.Route {
+		return &ir.Route{Match: ir.Match{Headers: []ir.ValueMatch{{Name: ir.HostHeader, Kind: kind, Value: value}}}}
+	}
+	for i := range 100 {
+		name := fmt.Sprintf("h%d.test", i)
+		listener.Chains = append(listener.Chains, &ir.FilterChain{Match: ir.ChainMatch{ServerNames: []string{name}}})
+		vhost.Routes = append(vhost.Routes, onHost(ir.ValueExact, name))
+	}
+	vhost.Routes = append(vhost.Routes, onHost(ir.ValueRegex, `h\d\.test`))
+	var index Index
+	index.Simulate(nil, Request{Brief: true})
+	testenv.Equal(t, "chains", index.chainsWithName(listener, "h3.test"), listener.Chains[3:4])
+	want := []*ir.ValueMatch{&vhost.Routes[3].Match.Headers[0], &vhost.Routes[100].Match.Headers[0]}
+	testenv.Equal(t, "conditions", index.hostConditions(vhost, "h3.test"), want)
 }

@@ -12,8 +12,8 @@ import (
 
 // pickListener finds the listener that the client reaches. If no listener has the request's port, it selects one that
 // accepts the connection, because the Service in front of Envoy usually maps ports, such as 443 to 8443.
-func pickListener(p *ir.Program, r Request, t *Trace) *ir.Listener {
-	if l := pickService(p, r, t); l != nil {
+func pickListener(index *Index, p *ir.Program, r Request, t *Trace) *ir.Listener {
+	if l := pickService(index, p, r, t); l != nil {
 		return l
 	}
 	var accepting, others []*ir.Listener
@@ -28,7 +28,7 @@ func pickListener(p *ir.Program, r Request, t *Trace) *ir.Listener {
 			t.Listener = &Step{Name: l.Name, Why: fmt.Sprintf("port %d", l.Port), Origins: l.Origins}
 			return l
 		case l.UDP, l.Service != "":
-		case acceptsConnection(l, r):
+		case acceptsConnection(index, l, r):
 			accepting = append(accepting, l)
 		default:
 			others = append(others, l)
@@ -45,7 +45,7 @@ func pickListener(p *ir.Program, r Request, t *Trace) *ir.Listener {
 	i := max(0, slices.IndexFunc(accepting, func(l *ir.Listener) bool { return l.Port%1000 == r.Port }))
 	// Several Gateways cannot all have that port, so the one that serves the host takes precedence.
 	if slices.ContainsFunc(accepting, belongsToGateway) {
-		best := bestForHost(p, r, accepting)
+		best := bestForHost(index, p, r, accepting)
 		if !slices.Contains(best, accepting[i]) && belongsToGateway(best[0]) {
 			i = slices.Index(accepting, best[0])
 		}
@@ -63,8 +63,8 @@ func pickListener(p *ir.Program, r Request, t *Trace) *ir.Listener {
 }
 
 // acceptsConnection reports whether the listener accepts the request's connection.
-func acceptsConnection(l *ir.Listener, r Request) bool {
-	c, _ := pickChain(l, r)
+func acceptsConnection(index *Index, l *ir.Listener, r Request) bool {
+	c, _ := pickChain(index, l, r)
 	if c != nil && isTLSTerminated(c) {
 		return r.TLS // The load balancer forwards only HTTPS there.
 	}
@@ -128,15 +128,9 @@ func MatchChain(l *ir.Listener, tls bool, serverName string, withName func(strin
 }
 
 // pickChain returns the chain for a request, and the reason for that choice.
-func pickChain(l *ir.Listener, r Request) (chain *ir.FilterChain, why string) {
-	choice := MatchChain(l, r.TLS, strings.ToLower(r.SNI), func(name string) (chains []*ir.FilterChain) {
-		for _, c := range l.Chains {
-			if hasServerName(c, name) {
-				chains = append(chains, c)
-			}
-		}
-		return chains
-	})
+func pickChain(index *Index, l *ir.Listener, r Request) (chain *ir.FilterChain, why string) {
+	withName := func(name string) []*ir.FilterChain { return index.chainsWithName(l, name) }
+	choice := MatchChain(l, r.TLS, strings.ToLower(r.SNI), withName)
 	switch {
 	case choice.Chain != nil:
 		return choice.Chain, describeChain(choice.serverName, choice.Chain.Match.Transport)

@@ -200,7 +200,7 @@ func TestPickChain(t *testing.T) {
 	}{
 		{false, "", "clear"}, {true, "", "any"}, {true, "A.b.c", "exact"}, {true, "x.b.c", "long"}, {true, "x.y.b.c", "long"}, {true, "b.c", "short"}, {true, "c", "any"}, {true, "t.b.c", ""},
 	} {
-		have, _ := pickChain(l, Request{TLS: c.tls, SNI: c.sni})
+		have, _ := pickChain(nil, l, Request{TLS: c.tls, SNI: c.sni})
 		if name := func() string {
 			if have == nil {
 				return ""

@@ -118,16 +118,7 @@ type chainIndex struct {
 
 func indexChains(l *ir.Listener) chainIndex {
 	l = cmp.Or(l, &ir.Listener{})
-	byName := make(map[string][]*ir.FilterChain, len(l.Chains))
-	for _, c := range l.Chains {
-		if len(c.Match.ServerNames) == 0 {
-			byName[""] = append(byName[""], c)
-		}
-		for _, name := range c.Match.ServerNames {
-			byName[name] = append(byName[name], c)
-		}
-	}
-	return chainIndex{l, byName}
+	return chainIndex{l, simulator.ChainsByServerName(l)}
 }
 
 // pick returns nil if no chain matches or the handshake cannot succeed.

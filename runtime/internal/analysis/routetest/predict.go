@@ -189,10 +189,10 @@ func (p *Predictor) findGateway(name string) (string, error) {
 // filterChain returns the chain that a trace has selected, or an empty one.
 func (p *Predictor) filterChain(t *simulator.Trace) *ir.FilterChain {
 	if t.Chain != nil {
-		for _, c := range ir.Find(p.program.Listeners, t.Listener.Name).Chains {
-			if c.Name == t.Chain.Name {
-				return c
-			}
+		chains := ir.Find(p.program.Listeners, t.Listener.Name).Chains
+		byName := func(c *ir.FilterChain, name string) int { return cmp.Compare(c.Name, name) }
+		if i, found := slices.BinarySearchFunc(chains, t.Chain.Name, byName); found {
+			return chains[i]
 		}
 	}
 	return &ir.FilterChain{}
