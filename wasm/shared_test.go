@@ -60,3 +60,20 @@ func TestSharedResponsesDoNotHideAModulesState(t *testing.T) {
 		t.Error("a module with state was promoted")
 	}
 }
+
+// "module test" relies on this to compare the results of two instances.
+func TestObservedCallsShareNoResponses(t *testing.T) {
+	shared := newShared(t)
+	host := func() *Host {
+		h := newTestHost(t, func(c *Config) { c.Shared = shared })
+		source := &memorySource{module: counting(testManifest())}
+		applyOne(t, h, Spec{Name: "one", Source: source, Grant: grantAll(), OnCall: func(_, _ []string, _ error) {}})
+		return h
+	}
+	first, second := host(), host()
+	firstCall := note(t, runOne(first, unitOf("u", "a")))
+	runOne(first, unitOf("u", "b"))
+	if got := note(t, runOne(second, unitOf("u", "b"))); got != firstCall {
+		t.Errorf("an equal call gives %s, want %s from the instance's first call", got, firstCall)
+	}
+}
