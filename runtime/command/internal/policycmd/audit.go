@@ -13,6 +13,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/audit"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/discover"
+	"github.com/chancery-gateway/chancery/runtime/command/internal/heap"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/session"
 	"github.com/chancery-gateway/chancery/runtime/internal/load"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -39,6 +40,7 @@ is invalid.`,
   chancery policy audit guardrails/ --cluster --format html > audit.html`,
 		Args: func(*cobra.Command, []string) error { return in.RequirePaths(from) },
 		RunE: func(c *cobra.Command, paths []string) error {
+			defer heap.CollectRarely()()
 			if !slices.Contains(audit.Formats, format) {
 				return cli.Usage("--format %q must be one of %s", format, formats)
 			}

@@ -12,6 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
+	"github.com/chancery-gateway/chancery/runtime/command/internal/heap"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/session"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/compare"
@@ -62,6 +63,7 @@ Exit codes: 0 no new denials, 1 new denials, 2 usage error, 3 a policy is invali
 			return nil
 		},
 		RunE: func(c *cobra.Command, args []string) error {
+			defer heap.CollectRarely()()
 			oldPolicies, err := sess.ReadOldPolicies(c.Context(), args[:1])
 			if err != nil {
 				return err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
+	"github.com/chancery-gateway/chancery/runtime/command/internal/heap"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/session"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/trace"
 	"github.com/chancery-gateway/chancery/runtime/internal/load"
@@ -34,6 +35,7 @@ POLICIES defaults to --policies. The Policy objects of the input apply too.`,
 			return nil
 		},
 		RunE: func(c *cobra.Command, args []string) error {
+			defer heap.CollectRarely()()
 			if format != "text" && format != "json" {
 				return cli.Usage("--format %q must be \"text\" or \"json\"", format)
 			}

@@ -18,6 +18,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies/suite"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/discover"
+	"github.com/chancery-gateway/chancery/runtime/command/internal/heap"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -56,6 +57,7 @@ invalid.`,
 			return cmp.Or(cli.NeedPaths(c, args), in.SetPaths(from))
 		},
 		RunE: func(c *cobra.Command, paths []string) error {
+			defer heap.CollectRarely()()
 			if !slices.Contains(testFormats, format) {
 				return cli.Usage("--format %q must be one of %s", format, strings.Join(testFormats, ", "))
 			}
