@@ -134,11 +134,9 @@ func strictness(p *engine.Policy) int {
 // compareNamespaces finds the Namespaces whose labels take them out of the match of a platform policy.
 func (c *comparison) compareNamespaces() {
 	before := policiesByID(c.old)
-	old, now := namespaceLabels(c.old), namespaceLabels(c.now)
+	old, now := c.oldLabels, c.newLabels
 	for _, name := range keysOf(old, now) {
-		_, exists := now[name]
-		isRetired := !exists && c.losesLastRoute(name)
-		if isRetired || maps.Equal(old[name], now[name]) {
+		if c.isRetired(name) || maps.Equal(old[name], now[name]) {
 			continue
 		}
 		for _, p := range c.now.Admitter.Policies() {
@@ -154,6 +152,14 @@ func (c *comparison) compareNamespaces() {
 			}
 		}
 	}
+}
+
+// isRetired reports whether the edit deletes a Namespace and leaves no route there. Routes in another repository cannot
+// escape a selector that way: they are deleted with the Namespace, which otherwise keeps its labels.
+func (c *comparison) isRetired(namespace string) bool {
+	_, existed := c.oldLabels[namespace]
+	_, exists := c.newLabels[namespace]
+	return existed && !exists && !c.hasRoutes[namespace]
 }
 
 func namespaceLabels(side Side) map[string]map[string]string {

@@ -57,12 +57,15 @@ type comparison struct {
 	effects  effects
 	// hadRoutes and hasRoutes are the namespaces with a route.
 	hadRoutes, hasRoutes map[string]bool
+	// oldLabels and newLabels have an entry for each Namespace in the input.
+	oldLabels, newLabels map[string]map[string]string
 }
 
 // Compare returns the changes, sorted by name. Both sides must have the same policy sources.
 func Compare(old, now Side) (changes []Change) {
 	c := &comparison{old: old, now: now, changes: map[string]*Change{}, effects: effectsOf(old, now),
-		hadRoutes: namespacesWithRoutes(old), hasRoutes: namespacesWithRoutes(now)}
+		hadRoutes: namespacesWithRoutes(old), hasRoutes: namespacesWithRoutes(now),
+		oldLabels: namespaceLabels(old), newLabels: namespaceLabels(now)}
 	c.listObjects()
 	c.comparePolicies()
 	c.compareExceptions()

@@ -127,43 +127,51 @@ func TestEditsThatNeedAnApproval(t *testing.T) {
 		return tenant("namespaces: [shop]") + own("Policy", "name: own, namespace: shop", rego+spec)
 	}
 	listed, selecting := tenant("namespaces: [shop], maxRouteSize: 5"), tenant("namespaceSelector: {team: shop}")
+	both := tenant("namespaces: [shop], namespaceSelector: {team: shop}")
+	denying := policy(denyRoutes, "")
 	inProd := policy(denyRoutes, "match: {namespaceSelector: {matchLabels: {env: prod}}}")
 	unlessExempt := policy(denyRoutes, "match: {namespaceSelector: {matchExpressions: [{key: exempt, operator: DoesNotExist}]}}")
 	all := exception("all", "name: '*'", "2098")
 	scoped := exception("x", "name: web, hosts: ['*.a.test'], paths: [/a]", "2098")
 	for name, c := range map[string]struct{ old, now, reason string }{
-		"new policy":                    {route, policy(denyRoutes, ""), ""},
-		"new mutation":                  {route, policy(mutate, writes), "mutates or merges"},
-		"enforced mutation":             {policy(mutate, writes+"enforcement: audit"), policy(mutate, writes), "mutates or merges"},
-		"removed policy":                {policy(denyRoutes, ""), route, "policy p no longer applies"},
-		"other Rego":                    {policy(denyRoutes, ""), policy(freeze, ""), "more than enforcement"},
-		"fails open":                    {policy(denyRoutes, ""), policy(denyRoutes, "onFailure: open"), "more than enforcement"},
-		"default onDeny":                {policy(denyRoutes, "onDeny: remove"), policy(denyRoutes, ""), ""},
-		"default onDeny of a creation":  {policy(freeze, "onDeny: remove"), policy(freeze, ""), "less strictly"},
-		"replaced defaults":             {route, ofFile("a", ""), "replaces the defaults of package chancery.admission.file"},
-		"defaults with a lower step":    {route, ofFile("file", "enforcement: audit"), "less strictly"},
-		"defaults with a higher step":   {route, ofFile("file", "enforcement: deny"), ""},
-		"restored defaults":             {ofFile("file", "enforcement: deny"), route, "less strictly"},
-		"second instance":               {ofFile("a", ""), ofFile("a", "") + ofFile("b", "enforcement: audit"), ""},
-		"a tenant's policy":             {ofTenant(""), ofTenant("enforcement: audit"), ""},
-		"new exception":                 {route, all, "it waives policy p"},
-		"removed exception":             {all, route, ""},
-		"covered exception":             {all, scoped, ""},
-		"narrower scope":                {scoped, exception("y", "name: web, hosts: [x.a.test], paths: [/a/b]", "2097"), ""},
-		"other path":                    {scoped, exception("x", "name: web, hosts: ['*.a.test'], paths: [/ab]", "2098"), "it waives"},
-		"removed scope":                 {scoped, exception("x", "name: web", "2098"), "it waives"},
-		"later expiry":                  {all, exception("all", "name: '*'", "2099"), "it waives"},
-		"new owner":                     {listed, strings.Replace(listed, "anna", "ben", 1), ""},
-		"new Tenant":                    {route, route + listed, "namespace shop joins"},
-		"removed Tenant":                {route + listed, route, "namespace shop leaves"},
-		"removed with its last route":   {route + listed, namespace(""), ""},
-		"routes in another repository":  {listed, namespace(""), "namespace shop leaves"},
-		"unknown selected namespaces":   {selecting, route, "not in the input"},
-		"other selector":                {selecting, tenant("namespaceSelector: {team: pay}"), "namespaceSelector changes"},
-		"label joins":                   {selecting + namespace(""), selecting + namespace("team: shop"), "namespace shop joins"},
-		"label leaves a match":          {inProd + namespace("env: prod"), inProd + namespace("env: dev"), "out of the match of policy p"},
-		"new exempt Namespace":          {unlessExempt, unlessExempt + namespace("exempt: 'yes'"), "out of the match of policy p"},
-		"Namespace removed, route kept": {inProd + route + namespace("env: prod"), inProd + route, "out of the match of policy p"},
+		"new policy":                         {route, policy(denyRoutes, ""), ""},
+		"new mutation":                       {route, policy(mutate, writes), "mutates or merges"},
+		"enforced mutation":                  {policy(mutate, writes+"enforcement: audit"), policy(mutate, writes), "mutates or merges"},
+		"removed policy":                     {policy(denyRoutes, ""), route, "policy p no longer applies"},
+		"other Rego":                         {policy(denyRoutes, ""), policy(freeze, ""), "more than enforcement"},
+		"fails open":                         {policy(denyRoutes, ""), policy(denyRoutes, "onFailure: open"), "more than enforcement"},
+		"default onDeny":                     {policy(denyRoutes, "onDeny: remove"), policy(denyRoutes, ""), ""},
+		"default onDeny of a creation":       {policy(freeze, "onDeny: remove"), policy(freeze, ""), "less strictly"},
+		"replaced defaults":                  {route, ofFile("a", ""), "replaces the defaults of package chancery.admission.file"},
+		"defaults with a lower step":         {route, ofFile("file", "enforcement: audit"), "less strictly"},
+		"defaults with a higher step":        {route, ofFile("file", "enforcement: deny"), ""},
+		"restored defaults":                  {ofFile("file", "enforcement: deny"), route, "less strictly"},
+		"second instance":                    {ofFile("a", ""), ofFile("a", "") + ofFile("b", "enforcement: audit"), ""},
+		"a tenant's policy":                  {ofTenant(""), ofTenant("enforcement: audit"), ""},
+		"new exception":                      {route, all, "it waives policy p"},
+		"removed exception":                  {all, route, ""},
+		"covered exception":                  {all, scoped, ""},
+		"narrower scope":                     {scoped, exception("y", "name: web, hosts: [x.a.test], paths: [/a/b]", "2097"), ""},
+		"other path":                         {scoped, exception("x", "name: web, hosts: ['*.a.test'], paths: [/ab]", "2098"), "it waives"},
+		"removed scope":                      {scoped, exception("x", "name: web", "2098"), "it waives"},
+		"later expiry":                       {all, exception("all", "name: '*'", "2099"), "it waives"},
+		"new owner":                          {listed, strings.Replace(listed, "anna", "ben", 1), ""},
+		"new Tenant":                         {route, route + listed, "namespace shop joins"},
+		"removed Tenant":                     {route + listed, route, "namespace shop leaves"},
+		"removed with its last route":        {route + listed, namespace(""), ""},
+		"routes in another repository":       {listed, namespace(""), "namespace shop leaves"},
+		"unknown selected namespaces":        {selecting, route, "not in the input"},
+		"other selector":                     {selecting, tenant("namespaceSelector: {team: pay}"), "namespaceSelector changes"},
+		"label joins":                        {selecting + namespace(""), selecting + namespace("team: shop"), "namespace shop joins"},
+		"label leaves a match":               {inProd + namespace("env: prod"), inProd + namespace("env: dev"), "out of the match of policy p"},
+		"new exempt Namespace":               {unlessExempt, unlessExempt + namespace("exempt: 'yes'"), "out of the match of policy p"},
+		"idle member removed":                {selecting + namespace("team: shop"), selecting, ""},
+		"listed and selected member removed": {both + namespace("team: shop"), both + denying, ""},
+		"member removed, route kept":         {selecting + route + namespace("team: shop"), selecting + route, "namespace shop leaves"},
+		"idle member loses its label":        {selecting + namespace("team: shop"), selecting + namespace(""), "namespace shop leaves"},
+		"idle member dropped":                {both + namespace(""), selecting, "namespace shop leaves"},
+		"removed with an idle member":        {selecting + namespace("team: shop"), "", "namespace shop leaves"},
+		"Namespace removed, route kept":      {inProd + route + namespace("env: prod"), inProd + route, "out of the match of policy p"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -173,6 +181,7 @@ func TestEditsThatNeedAnApproval(t *testing.T) {
 	for name, now := range map[string]string{"other label": route + namespace("env: prod, a: b"), "removed with its last route": ""} {
 		testenv.Same(t, name, len(compare(t, inProd+route+namespace("env: prod"), inProd+now)), 0)
 	}
+	testenv.Same(t, "idle Namespace removed", len(compare(t, inProd+namespace("env: prod"), inProd)), 0)
 }
 
 func TestChangeHasValuesAndRoutesButNoParameters(t *testing.T) {

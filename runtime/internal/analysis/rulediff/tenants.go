@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/labels"
+
 	"github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 )
@@ -74,7 +76,7 @@ func (c *comparison) compareTenants() {
 			c.checkRemovedTenant(change, was)
 			continue
 		}
-		c.checkMembers(change, was.Namespaces, is.Namespaces)
+		c.checkMembers(change, c.withoutRetired(was.Namespaces, is), is.Namespaces)
 		checkGrants(change, was, is)
 		checkExcepted(change, was, is)
 		for _, namespace := range is.Namespaces {
@@ -91,6 +93,18 @@ func (c *comparison) checkRemovedTenant(change *Change, old *api.TenantSpec) {
 	if len(old.NamespaceSelector) > 0 && len(old.Namespaces) == 0 {
 		change.needApproval("its namespaceSelector may select namespaces that are not in the input")
 	}
+}
+
+// withoutRetired leaves out the retired namespaces that the new Tenant would select if they were not pruned.
+func (c *comparison) withoutRetired(namespaces []string, now *api.TenantSpec) []string {
+	if len(now.NamespaceSelector) == 0 {
+		return namespaces
+	}
+	selector := labels.ValidatedSetSelector(now.NamespaceSelector)
+	return slices.DeleteFunc(slices.Clone(namespaces), func(namespace string) bool {
+		_, isMember := slices.BinarySearch(now.Namespaces, namespace)
+		return !isMember && c.isRetired(namespace) && selector.Matches(labels.Set(c.oldLabels[namespace]))
+	})
 }
 
 // checkMembers takes sorted names. A namespace that leaves is unrestricted afterwards, and one that joins gains all grants.
