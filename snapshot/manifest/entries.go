@@ -22,7 +22,7 @@ func CheckEntries(text []byte) (err error) {
 }
 
 func checkEntries(document []byte) *problem {
-	mayExceed := bytes.Count(document, []byte(","))+bytes.Count(document, []byte("\n")) > maxEntries
+	mayExceed := len(document) > 2*maxEntries // Each entry has a value and a separator.
 	if !mayExceed || estimateEntries(document) <= maxEntries {
 		return nil
 	}
@@ -38,7 +38,7 @@ var blockScalarHeader = regexp.MustCompile(`(^|\s)[|>][-+\d]*\s*(#.*)?\s*$`)
 func estimateEntries(document []byte) (entries int) {
 	const none = -1
 	headerIndent := none // of the line that has started the current block scalar
-	for line := range bytes.Lines(document) {
+	for line := range bytes.FieldsFuncSeq(document, isLineBreak) {
 		content := bytes.TrimLeft(line, " ")
 		indent := len(line) - len(content)
 		content = bytes.TrimSpace(content)
@@ -55,20 +55,54 @@ func estimateEntries(document []byte) (entries int) {
 	return entries
 }
 
+// isLineBreak has the characters at which the parser ends a line.
+func isLineBreak(r rune) bool {
+	return r == '\n' || r == '\r' || r == '\u0085' || r == '\u2028' || r == '\u2029'
+}
+
+// unquotedCommas counts the commas outside the quoted values that start and end in the line.
 func unquotedCommas(line []byte) (commas int) {
-	var quote byte // 0 outside quotes
+	atValue := true // A quote opens only at the start of a value, and so not in [it's, 1, 2].
 	for i := 0; i < len(line); i++ {
-		switch c := line[i]; {
-		case quote == '"' && c == '\\':
-			i++
-		case quote != 0 && c == quote:
-			quote = 0
-		case quote != 0:
-		case c == '"', c == '\'':
-			quote = c
-		case c == ',':
+		endsWord := i+1 == len(line) || isSpace(line[i+1])
+		switch c := line[i]; c {
+		case ' ', '\t':
+		case ',':
 			commas++
+			atValue = true
+		case '[', '{':
+			atValue = true
+		case ':':
+			atValue = atValue || endsWord
+		case '-', '?':
+			atValue = atValue && endsWord
+		case '&', '!': // An anchor or a tag comes before its value.
+			if atValue {
+				i += len(nodeProperty.Find(line[i:])) - 1
+			}
+		case '"', '\'':
+			if atValue { // It stays set, because the quoted text can go on, as in 'it''s' and {"a":"b"}.
+				i += closingQuote(line[i:])
+			}
+		default:
+			atValue = false
 		}
 	}
 	return commas
+}
+
+var nodeProperty = regexp.MustCompile(`^[&!][^\s,\[{]*`)
+
+// closingQuote returns the index of the quote that closes the one at the start of the text, or 0 if there is none.
+func closingQuote(text []byte) int {
+	quote := text[0]
+	for i := 1; i < len(text); i++ {
+		switch {
+		case text[i] == quote:
+			return i
+		case text[i] == '\\' && quote == '"':
+			i++
+		}
+	}
+	return 0
 }

@@ -11,12 +11,20 @@ func TestOnlyValuesCountAsEntries(t *testing.T) {
 		text       string
 		isRejected bool
 	}{
-		"a flow list":                 {"a: [" + commas + "]\n", true},
-		"a block list":                {"a: &a\n" + strings.Repeat("- 1\n", maxEntries), true},
-		"a list after a block scalar": {"a: |\n  text\nb: [" + commas + "]\n", true},
-		"a block scalar":              {"a: |- # a table\n  b\n\n  " + commas + "\n", false},
-		"quoted text":                 {`a: ["\"` + commas + `", '` + commas + "']\n", false},
-		"a comment":                   {"a: [1]\n# " + commas + "\n", false},
+		"a flow list":                    {"a: [" + commas + "]\n", true},
+		"a block list":                   {"a: &a\n" + strings.Repeat("- 1\n", maxEntries), true},
+		"a list after a block scalar":    {"a: |\n  text\nb: [" + commas + "]\n", true},
+		"an apostrophe in a value":       {"a: [it's, " + commas + " it's]\n", true},
+		"a quote after a word":           {`a: [a - "b, ` + commas + ` 5"]` + "\n", true},
+		"the end of a quoted value":      {"a: ['b\n  ', " + commas + "]\n", true},
+		"lines that end in CR":           {"a:\r" + strings.Repeat("- 1\r", maxEntries) + "\n", true},
+		"a comment that ends in NEL":     {"a:\n# b\u0085 [" + commas + "]\n", true},
+		"lines that end in CRLF":         {"a: |\r\n" + strings.Repeat(" 1\r\n", maxEntries), false},
+		"a doubled quote":                {"a:\n- &b !!str 'it''s " + commas + "'\n", false},
+		"a quoted value without a space": {`a: {"b":"` + commas + `"}` + "\n", false},
+		"a block scalar":                 {"a: |- # a table\n  b\n\n  " + commas + "\n", false},
+		"quoted text":                    {`a: ["\"` + commas + `", '` + commas + "']\n", false},
+		"a comment":                      {"a: [1]\n# " + commas + "\n", false},
 	} {
 		text := []byte(c.text + "---\nnext: 1\n")
 		if err := CheckEntries(text); (err != nil) != c.isRejected {
