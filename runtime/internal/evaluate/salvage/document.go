@@ -1,6 +1,7 @@
 package salvage
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -49,7 +50,11 @@ func Read(cause *snapshot.Diagnostic) *Document {
 	if doc := readWithClosedBrackets(cause); doc != nil {
 		return doc
 	}
-	if doc := readWithoutOneEntry(cause); doc != nil {
+	partial := readWithoutOneEntry(cause)
+	if partial != nil && skippedField.MatchString(partial.skipped) {
+		return partial // A draft takes that field from the previous version. A skipped list item would count as removed.
+	}
+	if doc := cmp.Or(readWithClosedQuote(cause), partial); doc != nil {
 		return doc
 	}
 	return readLongestPrefix(cause)
@@ -73,6 +78,39 @@ func readWithClosedBrackets(cause *snapshot.Diagnostic) *Document {
 		doc.unclosed = text[strings.LastIndexByte(text, '\n')+1:]
 	}
 	return doc
+}
+
+const keyPattern = `\s*["']?[\w./-]+["']?:\s`
+
+var (
+	skippedField = regexp.MustCompile(`^` + keyPattern)
+	// afterValue matches the text that follows a value: the next key, a closing bracket, a comment or the end of the line.
+	afterValue = regexp.MustCompile(`,` + keyPattern + `|\s*[\]}]|\s+#|\s*$`)
+)
+
+// readWithClosedQuote reads a route with one unclosed quote, as in `- {path: {value: "/a}}`. It leaves out other kinds,
+// because the skipped text decides whether their guards close.
+func readWithClosedQuote(cause *snapshot.Diagnostic) *Document {
+	text := cause.Document
+	tries := parseBudget / len(text)
+	start := 0
+	for line := range strings.Lines(text) {
+		hasUnpairedQuote := strings.ContainsAny(quotedText.ReplaceAllString(line, ""), `"'`)
+		// In {a: "1, b: "2"}, the unpaired quote is not the unclosed one.
+		for i := 0; hasUnpairedQuote && i < len(line) && tries > 0; i++ {
+			if line[i] != '"' && line[i] != '\'' {
+				continue
+			}
+			tries--
+			end := start + i + afterValue.FindStringIndex(line[i:])[0]
+			doc := parse(cause, text[:end]+line[i:i+1]+text[end:], "")
+			if doc != nil && doc.Ref.IsRoute() {
+				return doc
+			}
+		}
+		start += len(line)
+	}
+	return nil
 }
 
 // readWithoutOneEntry reads a document with one broken entry, such as a line that is indented with a tab.
