@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
@@ -88,7 +89,7 @@ func (c *closedRequests) message() string {
 func describeWidening(w *access.Widening, reached snapshot.Ref) string {
 	text := "requests"
 	if w.Request.Method != "" {
-		text = w.Request.String()
+		text = matchtext.HideQuery(w.Request.String())
 	}
 	text += " would reach " + reached.String()
 	if len(w.Weakenings) > 0 {

@@ -81,9 +81,7 @@ func Removed(old, now *translators.Result, limit int, stop Stopper) (removals []
 
 // withoutValues hides the query and the header values of an example request, because they repeat those of the match.
 func withoutValues(r simulator.Request) simulator.Request {
-	if path, _, hasQuery := strings.Cut(r.Path, "?"); hasQuery {
-		r.Path = path + "?" + matchtext.HiddenValue
-	}
+	r.Path = matchtext.HideQuery(r.Path)
 	r.Headers = slices.Clone(r.Headers)
 	for i, h := range r.Headers {
 		if !matchtext.IsPublicHeader(h.Name) {

@@ -2,6 +2,7 @@ package matchtext
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -20,6 +21,14 @@ func IsPublicHeader(name string) bool {
 
 // HideValues returns a match without the values of its headers and query parameters, which can be credentials.
 func HideValues(m ir.Match) ir.Match { return ReplaceValues(m, HiddenValue) }
+
+// HideQuery replaces the query at the end of a sample request, because it repeats the values of a match.
+func HideQuery(request string) string {
+	if start, _, hasQuery := strings.Cut(request, "?"); hasQuery {
+		return start + "?" + HiddenValue
+	}
+	return request
+}
 
 // ReplaceValues is HideValues with another mark.
 func ReplaceValues(m ir.Match, mark string) ir.Match {

@@ -7,6 +7,7 @@ import (
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators"
@@ -79,7 +80,7 @@ func (in *Round) describe(l *record) (problem, help string) {
 
 func describeRequest(w *access.Widening) string {
 	if w.Route != nil {
-		return w.Request.String()
+		return matchtext.HideQuery(w.Request.String())
 	}
 	if w.Request.SNI != "" {
 		return fmt.Sprintf("a connection to %s:%d", w.Request.SNI, w.Request.Port)
