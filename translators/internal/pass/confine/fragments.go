@@ -30,6 +30,8 @@ type confinement struct {
 	first *violation
 	// inherited is the first violation that dropRoute deferred, or nil.
 	inherited *violation
+	// outsidePaths is the first violation on a host with a granted path. It explains more than another listener's host does.
+	outsidePaths *violation
 }
 
 // Fragments returns f limited to the grant of the object's owner. o is nil for global configuration. The result depends only on
@@ -60,7 +62,7 @@ func (s *Stage) Fragments(o *snapshot.Object, f *ir.Fragments, v *snapshot.View)
 		c.addRoute(r)
 	}
 	if c.inherited != nil && len(out.Routes) == 0 {
-		c.reject(c.inherited, "")
+		c.reject(cmp.Or(c.outsidePaths, c.inherited), "")
 	} else if c.inherited != nil {
 		c.narrowed(c.inherited.path)
 	}
@@ -193,11 +195,18 @@ func (c *confinement) addRoute(f *ir.RouteFragment) {
 		regions = matching(regions, f.Hosts.Value)
 	}
 	isPathOfHost := func(p tenancy.Path) bool { return p.Host == host && p.Prefix != "" }
-	if slices.ContainsFunc(c.owner.Tenant.Paths, isPathOfHost) || slices.ContainsFunc(c.owner.Tenant.Except, isPathOfHost) {
+	hasPathsOnHost := slices.ContainsFunc(c.owner.Tenant.Paths, isPathOfHost) || slices.ContainsFunc(c.owner.Tenant.Except, isPathOfHost)
+	missesPaths := len(regions) == 0 && len(c.missedPaths(c.owner.Tenant, host, &f.Route.Match)) > 0
+	blamesPath := hasPathsOnHost || missesPaths
+	if blamesPath {
 		field = cmp.Or(f.At, c.field("spec.prefix", "spec.rules"))
 	}
 	if len(regions) == 0 {
-		c.dropRoute(c.routeViolation(c.owner, field, cmp.Or(f.Hosts.Value, host), &f.Route.Match))
+		v := c.routeViolation(c.owner, field, cmp.Or(f.Hosts.Value, host), &f.Route.Match)
+		c.dropRoute(v)
+		if blamesPath {
+			c.outsidePaths = cmp.Or(c.outsidePaths, v)
+		}
 		return
 	}
 	if !slices.ContainsFunc(regions, func(r region) bool { return r.missed == "" }) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -195,10 +196,24 @@ func (s *Stage) hostViolation(owner tenancy.Owner, path, host string) *violation
 	return s.routeViolation(owner, path, host, nil)
 }
 
+// missedPaths returns the tenant's paths on the hosts of a wildcard, if the match has no granted request there.
+// t and m may be nil.
+func (s *Stage) missedPaths(t *tenancy.Tenant, host string, m *ir.Match) []tenancy.Path {
+	if t == nil || m == nil || !hostname.IsWildcard(host) || len(s.regions(t, host, m)) > 0 {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(t.Paths), func(p tenancy.Path) bool { return !hostname.Covers(host, p.Host) })
+}
+
 // routeViolation explains why the owner cannot have a match on a host. m is nil for a claim to the whole host.
 func (s *Stage) routeViolation(owner tenancy.Owner, path, host string, m *ir.Match) *violation {
 	if v := s.exceptionViolation(owner.Tenant, path, host, m); v != nil {
 		return v
+	}
+	if granted := s.missedPaths(owner.Tenant, host, m); len(granted) > 0 {
+		message := fmt.Sprintf("path %s is not granted to tenant %s on any host of the route", m.Path, owner.Tenant.Name)
+		help := fmt.Sprintf("use a path from spec.paths of the Tenant, such as %s on %s, or add it there", granted[0].Prefix, granted[0].Host)
+		return &violation{codeHost, path, message, help}
 	}
 	switch tenant, reserved := s.grants.Host(host); {
 	case owner.Tenant == nil:
