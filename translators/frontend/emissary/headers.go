@@ -25,7 +25,11 @@ func (l *translation) addedHeaders(path string, headers map[string]api.AddedHead
 	for i := range out {
 		at := path + "[" + out[i].Name + "]"
 		if err := httptext.CheckHeaderName(out[i].Name); err != nil {
-			l.fail(codeMappingHeader, at, err.Error(), "")
+			help := ""
+			if strings.EqualFold(at, "spec.add_request_headers[host]") {
+				help = "to change the Host header, use host_rewrite"
+			}
+			l.fail(codeMappingHeader, at, err.Error(), help)
 		} else if err := httptext.CheckHeaderText(out[i].Value); err != nil {
 			l.fail(codeMappingHeader, at+".value", err.Error(), "")
 		} else if err := httptext.CheckPrivateFormat(out[i].Value); err != nil {

@@ -95,7 +95,8 @@ func (t *translation) customServices(path string, to snapshot.Ref) []*snapshot.O
 	case len(services) == 0:
 		t.rejectBackend(path, gw.RouteReasonInvalidKind,
 			fmt.Sprintf("backends of kind %s need a Wasm module, and none generates a Service from %s/%s", to.GroupKind(), to.Namespace, to.Name),
-			"refer to a Service; or load the Wasm module for the kind, check that the object exists, and fix its warnings")
+			kindHelp(to.Group, "refer to a Service; or load the Wasm module for the kind, "+
+				"check that the object exists, and fix its warnings"))
 	case !granted(t.view, t.object, to):
 		t.rejectBackend(path, gw.RouteReasonRefNotPermitted, notGranted(t.object, to.Namespace, to.Kind+" "+to.Name), referenceGrantHelp(t.object, to))
 	case !t.frontEnd.externalNames:

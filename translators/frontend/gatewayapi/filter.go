@@ -170,8 +170,8 @@ func knownFilters(proto protocol) string {
 // headerChanges translates a header filter. Values are literal, so "%" is escaped to keep Envoy from expanding variables.
 // setting is the field of a RoutePolicy for the same headers.
 func (t *translation) headerChanges(path, setting string, f *gw.HTTPHeaderFilter, e *filterEffect) (out ir.HeaderChanges) {
-	reject := func(at string, err error) {
-		t.rejectRule(e, codeValue, gw.RouteReasonUnsupportedValue, at, err.Error(), "")
+	reject := func(at, name string, err error) {
+		t.rejectRule(e, codeValue, gw.RouteReasonUnsupportedValue, at, err.Error(), t.headerHelp(setting, name))
 	}
 	warnIfRepeated := func(at, name string) {
 		if changesHeader(out, name) {
@@ -190,7 +190,7 @@ func (t *translation) headerChanges(path, setting string, f *gw.HTTPHeaderFilter
 			}
 			warnIfRepeated(at, name)
 			if err := cmp.Or(httptext.CheckHeaderName(name), httptext.CheckHeaderText(h.Value)); err != nil {
-				reject(at, err)
+				reject(at, name, err)
 				continue
 			}
 			t.noteVariable(at+".value", h.Value, setting)
@@ -203,12 +203,24 @@ func (t *translation) headerChanges(path, setting string, f *gw.HTTPHeaderFilter
 		at := fmt.Sprintf("%s.remove[%d]", path, i)
 		warnIfRepeated(at, name)
 		if err := httptext.CheckHeaderName(name); err != nil {
-			reject(at, err)
+			reject(at, name, err)
 		} else {
 			out.Remove = append(out.Remove, name)
 		}
 	}
 	return out
+}
+
+// headerHelp returns the fix for a header that a filter cannot change, or "".
+func (t *translation) headerHelp(setting, name string) string {
+	hasURLRewrite := t.object.Kind == "HTTPRoute"
+	switch {
+	case !strings.EqualFold(name, "host"):
+		return ""
+	case setting == "requestHeaders" && hasURLRewrite:
+		return "remove the entry; to change the Host header, use a URLRewrite filter with hostname"
+	}
+	return "remove the entry"
 }
 
 // mirror adds a request mirror. A mirror with an unusable backend is skipped, because responses do not depend on it.

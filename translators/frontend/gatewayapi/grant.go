@@ -37,6 +37,14 @@ func notGranted(from *snapshot.Object, namespace, target string) string {
 	return fmt.Sprintf("no ReferenceGrant in namespace %s allows %ss in namespace %s to refer to %s", namespace, from.Kind, from.Namespace, target)
 }
 
+// kindHelp returns the help for a reference to an unsupported kind: the usual one, unless the group explains the error.
+func kindHelp(group, usual string) string {
+	if group == "core" || group == "v1" {
+		return `write group: "", which is the name of the core API group`
+	}
+	return usual
+}
+
 // referenceGrantHelp returns help text with the ReferenceGrant that would allow the reference.
 func referenceGrantHelp(from *snapshot.Object, to snapshot.Ref) string {
 	return fmt.Sprintf("create a ReferenceGrant in namespace %s with from: [{group: %s, kind: %s, namespace: %s}] and to: [{group: %q, kind: %s, name: %s}]",

@@ -203,7 +203,7 @@ func (t *translation) policyTLS(spec *gw.BackendTLSPolicySpec) (tls *ir.Upstream
 		}
 		if reason != "" {
 			resolved.fail(reason, why)
-			t.fail(codePolicy, at, why, "")
+			t.fail(codePolicy, at, why, kindHelp(to.Group, ""))
 			continue
 		}
 		bundle.add(to, pem)
@@ -241,7 +241,8 @@ func (t *translation) backendTLSPolicy(spec *gw.BackendTLSPolicySpec) bool {
 		at := fmt.Sprintf("spec.targetRefs[%d]", i)
 		service := policyTarget(t.object, target)
 		if service.GroupKind() != snapshot.KindService && len(t.servicesOf(service)) == 0 {
-			t.fail(codePolicy, at, fmt.Sprintf("targets of kind %s are not supported", target.Kind), "a Service, or an object from which a Wasm module generates one")
+			help := kindHelp(service.Group, "a Service, or an object from which a Wasm module generates one")
+			t.fail(codePolicy, at, fmt.Sprintf("targets of kind %s are not supported", target.Kind), help)
 			continue
 		}
 		state := t.checkTarget(at, service, string(value(target.SectionName, "")), accepted)

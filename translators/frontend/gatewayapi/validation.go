@@ -62,7 +62,7 @@ func (t *translation) applyClientValidation(g *gatewayPlan, s *section, f *ir.Se
 		pem, reason, why := t.caCertificates(at, g.object, to)
 		if reason != "" {
 			s.resolved.fail(reason, why)
-			help := configMapHelp
+			help := kindHelp(to.Group, configMapHelp)
 			if reason == string(gw.ListenerReasonRefNotPermitted) {
 				help = referenceGrantHelp(g.object, to)
 			}
