@@ -108,7 +108,8 @@ func TestOnlyAWiderTenantWarnsOfRejectedRoutes(t *testing.T) {
 func TestWarningAboutAnEditedTranslator(t *testing.T) {
 	const stored = `{apiVersion: chancery.dev/v1alpha1, kind: Translator, metadata: {name: t, namespace: edge}, spec: {grant: {namespaces: [a, b]}}}`
 	c := newCluster(t, stored)
-	c.expect(strings.Replace(stored, "a, b", "a", 1), stored, true, "may widen")
+	c.expect(strings.Replace(stored, "a, b", "a", 1), stored, true, "may widen: a review cannot run the changed translator; "+
+		"compare its guards with `chancery diff --access`")
 	if _, text := c.review(strings.Replace(stored, "name: t", "name: t, labels: {a: b}", 1), stored); strings.Contains(text, "may widen") {
 		t.Errorf("a label edit warns: %s", text)
 	}

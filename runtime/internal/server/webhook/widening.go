@@ -10,7 +10,6 @@ import (
 
 	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
-	"github.com/chancery-gateway/chancery/runtime/internal/modules"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
@@ -30,7 +29,8 @@ func describeLostControl(before, after *translators.Result, about snapshot.Ref, 
 	case about.Group != policy.Group:
 	case !deletion:
 		if about.Kind == "Translator" && changesSpec(before.Snapshot, after.Snapshot, about) {
-			lines = append(lines, describeChangedTranslator(after.Snapshot.Get(about.GroupKind(), about.Namespace, about.Name)))
+			lines = append(lines, "may widen: a review cannot run the changed translator; "+
+				"compare its guards with `chancery diff --access`")
 		}
 	case about.GroupKind() == policy.KindTenant && grants != nil && grants.Mode == tenancy.Enforce:
 		lines = append(lines, "widens: the tenant's namespaces are no longer limited to its hosts, ports and backends; delete their objects first")
@@ -43,13 +43,6 @@ func describeLostControl(before, after *translators.Result, about snapshot.Ref, 
 		}
 	}
 	return lines
-}
-
-func describeChangedTranslator(o *snapshot.Object) string {
-	if _, isRego, _ := modules.RegoSpec(o); isRego { // An invalid spec has been rejected before.
-		return "may widen: a review cannot run the changed rules; compare their guards with `chancery diff --access`"
-	}
-	return "may widen: a review cannot run the changed translator; compare its guards with `chancery module run --translator`"
 }
 
 // countNewlyServed counts the route objects that now serve a request which was rejected before. It compares requests, because
