@@ -22,6 +22,7 @@ var (
 		"A guard of another rule tells the same Service the client's identity in a header. The Service cannot tell the rules apart, so this rule "+
 			"removes the value that a client sends.",
 		"If clients must send the header, verify it with an externalAuth of this rule that lists it in requestHeaders, or use another Service. "+
+			"If the other rule is on another host, ipAllow on this rule also keeps the header. "+
 			"Otherwise nothing needs to change.")
 )
 
