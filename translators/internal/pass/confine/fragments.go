@@ -195,7 +195,8 @@ func (c *confinement) addRoute(f *ir.RouteFragment) {
 		regions = matching(regions, f.Hosts.Value)
 	}
 	isPathOfHost := func(p tenancy.Path) bool { return p.Host == host && p.Prefix != "" }
-	hasPathsOnHost := slices.ContainsFunc(c.owner.Tenant.Paths, isPathOfHost) || slices.ContainsFunc(c.owner.Tenant.Except, isPathOfHost)
+	hasPathsOnHost := slices.ContainsFunc(c.owner.Tenant.Paths, isPathOfHost) ||
+		slices.ContainsFunc(c.owner.Tenant.Except, isPathOfHost)
 	missesPaths := len(regions) == 0 && len(c.missedPaths(c.owner.Tenant, host, &f.Route.Match)) > 0
 	blamesPath := hasPathsOnHost || missesPaths
 	if blamesPath {

@@ -212,7 +212,8 @@ func (s *Stage) routeViolation(owner tenancy.Owner, path, host string, m *ir.Mat
 	}
 	if granted := s.missedPaths(owner.Tenant, host, m); len(granted) > 0 {
 		message := fmt.Sprintf("path %s is not granted to tenant %s on any host of the route", m.Path, owner.Tenant.Name)
-		help := fmt.Sprintf("use a path from spec.paths of the Tenant, such as %s on %s, or add it there", granted[0].Prefix, granted[0].Host)
+		help := fmt.Sprintf("use a path from spec.paths of the Tenant, such as %s on %s, or add it there",
+			granted[0].Prefix, granted[0].Host)
 		return &violation{codeHost, path, message, help}
 	}
 	switch tenant, reserved := s.grants.Host(host); {
