@@ -48,11 +48,21 @@ func estimateEntries(document []byte) (entries int) {
 		}
 		headerIndent = none
 		if bytes.ContainsAny(content, "|>") && blockScalarHeader.Match(content) {
-			headerIndent = indent
+			headerIndent = indent + keyOffset(content)
 		}
 		entries += max(unquotedCommas(content), 1)
 	}
 	return entries
+}
+
+// keyOffset returns the position of the key in a line such as "- script: |". The item's further keys are indented as far, so they are
+// not a part of the block scalar. It returns 0 for "- |".
+func keyOffset(line []byte) int {
+	key := bytes.TrimLeft(line, "- ")
+	if key[0] == '|' || key[0] == '>' {
+		return 0
+	}
+	return len(line) - len(key)
 }
 
 // isLineBreak has the characters at which the parser ends a line.

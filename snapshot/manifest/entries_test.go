@@ -14,6 +14,8 @@ func TestOnlyValuesCountAsEntries(t *testing.T) {
 		"a flow list":                    {"a: [" + commas + "]\n", true},
 		"a block list":                   {"a: &a\n" + strings.Repeat("- 1\n", maxEntries), true},
 		"a list after a block scalar":    {"a: |\n  text\nb: [" + commas + "]\n", true},
+		"a list in the same item":        {"a:\n- b: |\n    text\n  c: [" + commas + "]\n", true},
+		"a block scalar as an item":      {"a:\n- |\n  " + commas + "\n", false},
 		"an apostrophe in a value":       {"a: [it's, " + commas + " it's]\n", true},
 		"a quote after a word":           {`a: [a - "b, ` + commas + ` 5"]` + "\n", true},
 		"the end of a quoted value":      {"a: ['b\n  ', " + commas + "]\n", true},
