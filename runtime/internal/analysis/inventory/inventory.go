@@ -255,7 +255,7 @@ func (l lister) streams() (rows []Route) {
 	return rows
 }
 
-// missingFrom returns rows for the unchecked or invalid route objects that have none.
+// missingFrom returns rows for the unchecked or invalid route objects that have none, sorted by object.
 func (l lister) missingFrom(listed []Route) (rows []Route) {
 	hasRow, positions := map[snapshot.Ref]bool{}, map[snapshot.Ref]string{}
 	for _, row := range listed {
@@ -277,6 +277,8 @@ func (l lister) missingFrom(listed []Route) (rows []Route) {
 			rows = append(rows, row)
 		}
 	}
+	// The diagnostics page divides the list into pages, so each request must get the same order.
+	slices.SortFunc(rows, func(a, b Route) int { return strings.Compare(a.Object, b.Object) })
 	return rows
 }
 

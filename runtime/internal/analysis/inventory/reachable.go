@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/hostnames"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -113,7 +114,7 @@ func hostNames(r *ir.Route, v *ir.VirtualHost) []string {
 	if r.IsBuiltIn() {
 		return []string{"*"} // Every host would repeat the probes.
 	}
-	names := r.Match.HostsOn(v.Domains)
+	names := hostnames.Served(&r.Match, v.Domains)
 	for i, name := range names {
 		names[i] = strings.TrimSuffix(name, ".")
 	}

@@ -89,7 +89,7 @@ func httpPlacements(l *ir.Listener, chain *ir.FilterChain, config *ir.RouteConfi
 			if served[r] == nil {
 				served[r] = &servedRoute{object: r.Origins[0], route: r, listener: l, chain: chain, table: config.Name, match: showing.Match(wholeMatch(r))}
 			}
-			for _, host := range slices.Compact(r.Match.HostsOn(v.Domains)) {
+			for _, host := range slices.Compact(hostnames.Served(&r.Match, v.Domains)) {
 				p := &placement{servedRoute: served[r], host: host, virtualHost: v.Name}
 				p.isPreempted = slices.ContainsFunc(closings[r.Name], func(closing *ir.Route) bool { return preempts(closing, r, host, v.Domains) })
 				all = append(all, p)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/hostnames"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/listset"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
@@ -153,10 +154,13 @@ func (d *Describer) routesOf(l *ir.Listener, chain *ir.FilterChain, selects func
 			if !selects(r.Origins) && !selects(r.Policies) {
 				continue
 			}
+			hosts := listset.Union(nil, hostnames.Served(&r.Match, host.Domains)...)
+			if len(hosts) == 0 {
+				continue
+			}
 			if lines[r] == nil {
 				lines[r] = d.Lines(d.Route(r))
 			}
-			hosts := listset.Union(nil, r.Match.HostsOn(host.Domains)...)
 			settings := slices.Concat(lines[r], d.Lines(d.routePatches(chain, host.Name, r)))
 			found = append(found, Section{Object: d.written(first(r.Origins)), Hosts: hosts, Match: d.Match(&r.Match), Settings: settings, route: r})
 		}

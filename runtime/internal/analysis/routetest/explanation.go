@@ -34,7 +34,7 @@ func (p *Predictor) Explain(r *Request, parsed simulator.Request, explainer *ser
 	}
 	e := &Explanation{Trace: prediction.Trace, Verdict: p.Verdict(prediction), Problems: explainer.Request(&prediction.Trace), Ignored: p.ignored}
 	if len(e.Problems) == 0 {
-		e.Problems = explainer.Nearest(&e.Trace)
+		e.Problems = slices.Concat(explainer.Exceptions(&e.Trace), explainer.Nearest(&e.Trace))
 	}
 	e.Notes = explainer.Notes(&e.Trace)
 	e.Patches = p.patchesOn(&e.Trace)

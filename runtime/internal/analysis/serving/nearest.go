@@ -9,8 +9,10 @@ import (
 
 	"github.com/agnivade/levenshtein"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/hostnames"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
 )
@@ -36,7 +38,7 @@ func (e *Explainer) Nearest(trace *simulator.Trace) (sentences []string) {
 				if !isWrittenByUser(r) {
 					continue
 				}
-				for _, name := range r.Match.HostsOn(v.Domains) {
+				for _, name := range hostnames.Served(&r.Match, v.Domains) {
 					switch {
 					case isSelected && hostname.Covers(name, host):
 						isHostNamed = isHostNamed || name != "*"
@@ -53,6 +55,25 @@ func (e *Explainer) Nearest(trace *simulator.Trace) (sentences []string) {
 	}
 	if len(paths) > 0 {
 		sentences = append(sentences, fmt.Sprintf("no route for %s matches %s; nearest paths: %s", host, path, paths))
+	}
+	return sentences
+}
+
+// Exceptions returns, for a request without a route, the entries of spec.except that keep it from the routes of a Tenant.
+func (e *Explainer) Exceptions(trace *simulator.Trace) (sentences []string) {
+	grants := e.t.result.Intermediate.Grants
+	lacksRoute := func(o simulator.Outcome) bool { return o.Kind == simulator.NotFound || lacksHost(o.Matched) }
+	if !grants.Enforced() || !slices.ContainsFunc(trace.Outcomes, lacksRoute) {
+		return nil
+	}
+	host := strings.TrimSuffix(hostname.WithoutPort(strings.ToLower(trace.Request.Host)), ".")
+	path, _, _ := strings.Cut(cmp.Or(trace.Path, trace.Request.Path), "?")
+	requested := tenancy.Path{Host: host, Prefix: path}
+	for _, t := range grants.Tenants {
+		i := slices.IndexFunc(t.Except, func(exception tenancy.Path) bool { return exception.Contains(requested) })
+		if i >= 0 && t.Excepts(requested) {
+			sentences = append(sentences, fmt.Sprintf("Tenant %s lists %s in spec.except, so its routes do not get this request", t.Name, t.Except[i]))
+		}
 	}
 	return sentences
 }
