@@ -72,8 +72,17 @@ func conditions(m *ir.Match, strippedPort string) []condition {
 
 // isPathPattern reports whether the condition is a regular expression for a path that also accepts any query after it.
 func isPathPattern(c condition) bool {
-	return c.kind == ir.ValueRegex && strings.HasSuffix(c.value, ir.AnyQuery)
+	return c.kind == ir.ValueRegex && (strings.HasSuffix(c.value, ir.AnyQuery) || tenantPattern.MatchString(c.value))
 }
+
+// tenantPattern matches the two regular expressions for spec.paths and spec.except of a Tenant that end in another way than
+// ir.AnyQuery. No query can change their results either, because only their last group can match a "?".
+var tenantPattern = func() *regexp.Regexp {
+	const literal = `(?:[^\\.+*?()|\[\]{}^$]|\\[^?\w])*`
+	granted := literal + regexp.QuoteMeta(`([/?].*)?`)
+	excepted := regexp.QuoteMeta(`(?i)[^?]*(?://|;|%2f|%5c)[^?]*`) + literal + regexp.QuoteMeta(`(?:[/?;%].*)?`)
+	return regexp.MustCompile(`^(?:` + granted + `|` + excepted + `)$`)
+}()
 
 // onPath replaces each pair of :path conditions that excludes one path, with and without a query string, by a condition
 // on the path. The solver treats fields as independent, so it cannot relate the pair to the path.
@@ -85,9 +94,10 @@ func onPath(list []condition) []condition {
 			continue
 		}
 		withQuery := condition{field: pathHeader, kind: ir.ValuePrefix, value: c.value + "?", fold: c.fold, invert: true}
-		if list[i+1] == withQuery {
+		// A Tenant's exception has the condition for the paths below it in between.
+		if between := slices.Index(list[i+1:min(i+3, len(list))], withQuery); between >= 0 {
 			c.field = pathField
-			list = slices.Concat(list[:i], []condition{c}, list[i+2:])
+			list = slices.Concat(list[:i], []condition{c}, list[i+1:i+1+between], list[i+2+between:])
 		}
 	}
 	return list

@@ -38,6 +38,12 @@ func (r Removal) String() string {
 	return r.Object + ": " + Change{Request: &r.Request, Protocol: r.Protocol}.example() + " " + r.Message
 }
 
+// Stops reports whether the requests fail. Otherwise they get a backend's response, a redirect or fixed content.
+func (r Removal) Stops() bool {
+	isRefused := r.Status == 0 && len(r.Backends) == 0
+	return isRefused || r.Status >= http.StatusBadRequest
+}
+
 // workPerRoute bounds the solver in a limited search. A wildcard host in a large shared route table can need far more.
 const workPerRoute = 10
 

@@ -23,7 +23,22 @@ type Effects struct {
 
 	Drains []Drain
 	// Sentences describe the drains and the conflicts with other objects over hosts and requests, most severe first.
+	// They omit the removed routes, because only access.Removed knows which requests those lose.
 	Sentences []string
+
+	// recompiled has the routes of other objects that differ only in their copies and generated conditions, such as excluded hosts.
+	// They can keep all their requests, so WrittenChanged omits them.
+	recompiled map[access.RouteID]bool
+}
+
+// CountRemoval counts a route as changed if it is among the recompiled ones, and loses requests.
+func (e *Effects) CountRemoval(r access.Removal) {
+	for _, id := range r.Routes {
+		if e.recompiled[id] {
+			delete(e.recompiled, id)
+			e.WrittenChanged++
+		}
+	}
 }
 
 // Of returns the effects of a change to the object about, given the programs before (a) and after (b) the change. Nodes that
@@ -31,6 +46,8 @@ type Effects struct {
 func Of(a, b *ir.Program, about snapshot.Ref) *Effects {
 	e := &effectCollector{about: about, groups: map[string]*group{}, compared: map[[2]*ir.VirtualHost]bool{}}
 	e.edited = map[access.RouteID]bool{}
+	e.out.recompiled = map[access.RouteID]bool{}
+	e.program = b
 	e.out.Drains = exported(plan.Drains(a, b))
 	e.compareChains(a, b)
 	for _, rc := range b.RouteConfigs {
@@ -66,7 +83,6 @@ var (
 	drainsAll   = effectKind{"drains listener", "because"}
 	drainsChain = effectKind{"drains connections of", "because"}
 	takes       = effectKind{"takes over", "from"}
-	ends        = effectKind{"ends", "of"}
 	shadows     = effectKind{"shadows", "of"}
 	loses       = effectKind{"loses", "to an earlier route:"}
 	shares      = effectKind{"shares", "with"}
@@ -74,12 +90,16 @@ var (
 	configures  = effectKind{"changes the settings for", "of"}
 
 	// kindsBySeverity lists the most severe kind first.
-	kindsBySeverity = []effectKind{takesHost, losesHost, drainsAll, drainsChain, takes, ends, shadows, loses, shares, changes, configures}
+	kindsBySeverity = []effectKind{takesHost, losesHost, drainsAll, drainsChain, takes, shadows, loses, shares, changes, configures}
 )
 
 // group collects the effects of one kind, so that a change of a thousand routes results in one sentence. subjects are the
 // hosts, listeners or matches. others are the other objects involved, or the reasons for a drain.
-type group struct{ subjects, others orderedSet }
+type group struct {
+	subjects, others orderedSet
+	// example is a request for the first subject, if that is a match.
+	example string
+}
 
 // orderedSet is a set of strings in the order of insertion.
 type orderedSet struct {
@@ -103,7 +123,11 @@ func (g *group) sentence(kind effectKind) string {
 		subject = fmt.Sprintf("%s (and %d more)", subject, n-1)
 	}
 	const maxNamed = 3
-	return kind.verb + " " + subject + " " + kind.connective + " " + g.others.abbreviate(maxNamed)
+	text := kind.verb + " " + subject + " " + kind.connective + " " + g.others.abbreviate(maxNamed)
+	if g.example != "" {
+		text += "; for example, " + g.example
+	}
+	return text
 }
 
 // effectCollector is the state of one call to Of.
@@ -114,8 +138,13 @@ type effectCollector struct {
 	groups map[string]*group
 	// compared holds the pairs of virtual hosts that were already compared, because several domains can share one.
 	compared map[[2]*ir.VirtualHost]bool
-	// edited holds the routes of which a copy differs.
+	// edited holds the routes of which a copy differs. The value is false if another object's route only gains or loses copies.
 	edited map[access.RouteID]bool
+	// program is the new one, and config its route configuration that is being compared.
+	program *ir.Program
+	config  *ir.RouteConfig
+	// searches counts the searches for an example.
+	searches int
 }
 
 func (e *effectCollector) record(kind effectKind, subject string, others ...string) {
@@ -198,6 +227,7 @@ func (e *effectCollector) compareRouteConfigs(a, b *ir.RouteConfig) {
 		return
 	}
 	a, b = cmp.Or(a, &ir.RouteConfig{}), cmp.Or(b, &ir.RouteConfig{})
+	e.config = b
 	changed := map[string]bool{}
 	for before, after := range ir.Changes(a.VirtualHosts, b.VirtualHosts) {
 		for _, v := range []*ir.VirtualHost{before, after} {
@@ -259,20 +289,21 @@ func (e *effectCollector) compareVirtualHosts(domain string, a, b *ir.VirtualHos
 		if isPaired && e.routes.Equal(p.Old, p.Now) {
 			continue
 		}
-		e.noteEdited(p.Old)
-		e.noteEdited(p.Now)
+		isChanged := isPaired && !e.actAlike(p.Old, p.Now)
+		e.noteEdited(p.Old, isChanged)
+		e.noteEdited(p.Now, isChanged)
 		switch {
 		case isPaired:
-			e.compareRoute(matchText(p.Old)+" on "+domain, p.Old, p.Now)
+			e.out.Changed++
+			if isChanged {
+				e.compareRoute(domain, b, p.Old, p.Now)
+			}
 		case isKept[objectMatch{ownerOf(cmp.Or(p.Now, p.Old)), p.Match}]:
 			e.out.Changed++
 		case p.Old == nil:
 			e.out.Added++
 		default:
 			e.out.Removed++
-			if others := e.otherObjects(p.Old.Origins); len(others) > 0 && !p.Old.Own {
-				e.record(ends, matchText(p.Old)+" on "+domain, others...)
-			}
 		}
 	}
 	compared, rivals := 0, map[string]*ir.VirtualHost{}
@@ -321,13 +352,13 @@ func replacedRoutes(a, b *ir.VirtualHost, domain string) (old, now []*ir.Route) 
 	return old, now
 }
 
-// noteEdited accepts nil.
-func (e *effectCollector) noteEdited(r *ir.Route) {
+// noteEdited accepts nil. isChanged means that the route does something else with the same requests.
+func (e *effectCollector) noteEdited(r *ir.Route, isChanged bool) {
 	if r == nil {
 		return
 	}
 	if id, isWritten := access.IDOf(r); isWritten {
-		e.edited[id] = true
+		e.edited[id] = e.edited[id] || isChanged || slices.Contains(r.Origins, e.about)
 	}
 }
 
@@ -343,15 +374,21 @@ func (e *effectCollector) countWritten() {
 			}
 			isSearched[pair[side]] = true
 			for _, r := range routesOf(pair[side]) {
-				if id, isWritten := access.IDOf(r); isWritten && e.edited[id] {
+				id, isWritten := access.IDOf(r)
+				if _, isEdited := e.edited[id]; isWritten && isEdited {
 					exists[side][id] = true
 				}
 			}
 		}
 	}
+	for id, isChanged := range e.edited {
+		if !isChanged && exists[0][id] && exists[1][id] {
+			e.out.recompiled[id] = true
+		}
+	}
 	e.out.WrittenAdded = len(e.edited) - len(exists[0])
 	e.out.WrittenRemoved = len(e.edited) - len(exists[1])
-	e.out.WrittenChanged = len(e.edited) - e.out.WrittenAdded - e.out.WrittenRemoved
+	e.out.WrittenChanged = len(e.edited) - e.out.WrittenAdded - e.out.WrittenRemoved - len(e.out.recompiled)
 }
 
 // exactHost returns the only host name that a route matches, or "".
@@ -392,27 +429,27 @@ func forOtherHost(r *ir.Route, v *ir.VirtualHost, domain string) bool {
 }
 
 // compareRoute records how the change of one match's route affects the other objects that defined it.
-func (e *effectCollector) compareRoute(subject string, before, after *ir.Route) {
-	e.out.Changed++
+func (e *effectCollector) compareRoute(domain string, v *ir.VirtualHost, before, after *ir.Route) {
 	others := e.otherObjects(before.Origins)
 	if len(others) == 0 || before.Own {
 		return
 	}
+	subject := requests{domain: domain, route: after, host: v}
 	if losers := slices.DeleteFunc(slices.Clone(others), func(o string) bool { return slices.Contains(e.otherObjects(after.Origins), o) }); len(losers) > 0 {
-		e.record(takes, subject, losers...)
+		e.recordRequests(takes, subject, losers)
 		return
 	}
 	oldSummary, newSummary := summarize(before), summarize(after)
 	if oldSummary != newSummary {
-		subject += ": " + newSummary + " instead of " + oldSummary + ","
+		subject.detail = ": " + newSummary + " instead of " + oldSummary + ","
 	}
 	switch {
 	case slices.Contains(after.Origins, e.about) || slices.Contains(before.Origins, e.about):
-		e.record(shares, subject, others...)
+		e.recordRequests(shares, subject, others)
 	case oldSummary == newSummary: // After a new rate limit, "changes path /docs" would read as an edit of the path.
-		e.record(configures, subject, others...)
+		e.recordRequests(configures, subject, others)
 	default:
-		e.record(changes, subject, others...)
+		e.recordRequests(changes, subject, others)
 	}
 }
 
@@ -422,7 +459,7 @@ func (e *effectCollector) checkPrecedence(domain string, v *ir.VirtualHost, i in
 	all, r := v.Routes, v.Routes[i]
 	// Every pair with r is compared, so the search needs no routes to index.
 	search := ir.NewShadowSearch(&ir.VirtualHost{Domains: v.Domains}, true, nil)
-	subject := matchText(r) + " on " + domain
+	subject := requests{domain: domain, route: r}
 	for _, before := range all[:i] {
 		if slices.Contains(before.Origins, e.about) {
 			continue
@@ -436,10 +473,10 @@ func (e *effectCollector) checkPrecedence(domain string, v *ir.VirtualHost, i in
 		switch {
 		case len(others) == 0:
 		case whole:
-			e.record(loses, subject, others...)
+			e.recordRequests(loses, subject, others)
 			return
 		default:
-			e.record(shares, subject, others...)
+			e.recordRequests(shares, subject, others)
 		}
 	}
 	for _, after := range all[i+1:] {
@@ -455,9 +492,9 @@ func (e *effectCollector) checkPrecedence(domain string, v *ir.VirtualHost, i in
 		switch {
 		case len(others) == 0:
 		case whole:
-			e.record(shadows, matchText(after)+" on "+domain, others...)
+			e.recordRequests(shadows, requests{domain: domain, route: after}, others)
 		default:
-			e.record(shares, subject+": "+summarize(r), others...)
+			e.recordRequests(shares, requests{domain: domain, route: r, detail: ": " + summarize(r)}, others)
 		}
 	}
 }

@@ -26,10 +26,11 @@ func prefix(path, cluster string, origins ...ir.Origin) *ir.Route {
 // domain.
 func programWithHosts(hosts map[string][]ir.Origin, routes ...*ir.Route) *ir.Program {
 	rc := &ir.RouteConfig{Name: "r"}
-	l := &ir.Listener{Name: "l"}
+	l := &ir.Listener{Name: "l", Port: 443}
 	for d, o := range hosts {
 		rc.VirtualHosts = append(rc.VirtualHosts, &ir.VirtualHost{Name: d, Domains: []string{d}, Routes: routes, Origins: o})
-		c := &ir.FilterChain{Name: d, TLS: &ir.DownstreamTLS{}, Origins: o}
+		http := &ir.HTTPChain{RouteConfig: rc.Name, Settings: &ir.HTTPSettings{UseRemoteAddress: true}}
+		c := &ir.FilterChain{Name: d, TLS: &ir.DownstreamTLS{Certificates: []string{d}}, HTTP: http, Origins: o}
 		if d != "*" {
 			c.Match.ServerNames = []string{d}
 		}
@@ -41,6 +42,7 @@ func programWithHosts(hosts map[string][]ir.Origin, routes ...*ir.Route) *ir.Pro
 func TestEffects(t *testing.T) {
 	any := func(o ...ir.Origin) map[string][]ir.Origin { return map[string][]ir.Origin{"*": o} }
 	a := prefix("/a/", "a", theirs)
+	const example = "; for example, GET https://any-name.invalid/a/ (port 443)"
 	for _, c := range []struct {
 		name   string
 		was    *ir.Program
@@ -49,10 +51,10 @@ func TestEffects(t *testing.T) {
 		counts string
 		want   string
 	}{
-		{"a route is taken over", programWithHosts(any(), a), programWithHosts(any(), prefix("/a/", "b", mine)), mine, "0 1 0", "takes over prefix /a/ on * from Mapping/theirs"},
-		{"a route is shared", programWithHosts(any(), a), programWithHosts(any(), prefix("/a/", "b", theirs, mine)), mine, "0 1 0", "shares prefix /a/ on *: forward to b instead of forward to a, with Mapping/theirs"},
-		{"a route of others changes", programWithHosts(any(), a), programWithHosts(any(), prefix("/a/", "b", theirs)), ours, "0 1 0", "changes prefix /a/ on *: forward to b instead of forward to a, of Mapping/theirs"},
-		{"a route of others ends", programWithHosts(any(), a), programWithHosts(any()), ours, "0 0 1", "ends prefix /a/ on * of Mapping/theirs"},
+		{"a route is taken over", programWithHosts(any(), a), programWithHosts(any(), prefix("/a/", "b", mine)), mine, "0 1 0", "takes over prefix /a/ on * from Mapping/theirs" + example},
+		{"a route is shared", programWithHosts(any(), a), programWithHosts(any(), prefix("/a/", "b", theirs, mine)), mine, "0 1 0", "shares prefix /a/ on *: forward to b instead of forward to a, with Mapping/theirs" + example},
+		{"a route of others changes", programWithHosts(any(), a), programWithHosts(any(), prefix("/a/", "b", theirs)), ours, "0 1 0", "changes prefix /a/ on *: forward to b instead of forward to a, of Mapping/theirs" + example},
+		{"a route of others ends", programWithHosts(any(), a), programWithHosts(any()), ours, "0 0 1", ""},
 		{"a route of its own ends", programWithHosts(any(), prefix("/a/", "a", mine)), programWithHosts(any()), mine, "0 0 1", ""},
 		{"the same routes again", programWithHosts(any(), a), programWithHosts(any(), prefix("/a/", "a", theirs)), mine, "0 0 0", ""},
 		{"a host under a wildcard", programWithHosts(map[string][]ir.Origin{"*.example.com": {their}}, a),
@@ -82,8 +84,8 @@ func TestNewHostEndsOnlyRoutesThatItCovers(t *testing.T) {
 		after := programWithHosts(wildcard, shop)
 		config := after.RouteConfigs[0]
 		config.VirtualHosts = append(config.VirtualHosts, &ir.VirtualHost{Domains: []string{domain}, Origins: []ir.Origin{ours}})
-		if e := Of(programWithHosts(wildcard, shop), after, ours); e.Removed != want || len(e.Sentences) != want {
-			t.Errorf("%s: got %d removed routes and %q, want %d of each", domain, e.Removed, e.Sentences, want)
+		if e := Of(programWithHosts(wildcard, shop), after, ours); e.Removed != want {
+			t.Errorf("%s: got %d removed routes, want %d", domain, e.Removed, want)
 		}
 	}
 }
@@ -99,21 +101,26 @@ func TestWrittenRoutesCountOnce(t *testing.T) {
 	hosts := map[string][]ir.Origin{"a.test": {ours}, "b.test": {ours}}
 	before := programWithHosts(hosts, variant("/a/", "a"), variant("/a", "a+1"), variant("/b/", "b"), variant("/c/", "c"), probe)
 	after := programWithHosts(hosts, variant("/b/", "b"), variant("/b", "b+1"), variant("/c/", "c"), variant("/d/", "d"))
-	e := Of(before, after, ours)
+	e := Of(before, after, theirs)
 	if got := fmt.Sprint(e.WrittenAdded, e.WrittenChanged, e.WrittenRemoved); got != "1 1 1" {
 		t.Errorf("got %s added, changed and removed routes, want one of each", got)
 	}
 }
 
 func TestEffectsOnManyObjectsAreSummarized(t *testing.T) {
-	var routes []*ir.Route
+	var routes, changed []*ir.Route
 	for i := range 5000 {
-		routes = append(routes, prefix(fmt.Sprintf("/%d/", i), "a", snapshot.Ref{Kind: "Mapping", Name: fmt.Sprint(i)}))
+		path, object := fmt.Sprintf("/%d/", i), snapshot.Ref{Kind: "Mapping", Name: fmt.Sprint(i)}
+		routes = append(routes, prefix(path, "a", object))
+		changed = append(changed, prefix(path, "b", object))
 	}
 	host := map[string][]ir.Origin{"*": {ours}}
-	e := Of(programWithHosts(host, routes...), programWithHosts(nil), ours)
-	if want := "ends prefix /0/ on * (and 4999 more) of Mapping/0, "; e.Removed != 5000 || !slices.ContainsFunc(e.Sentences, func(s string) bool { return strings.HasPrefix(s, want) && strings.HasSuffix(s, " and 4997 more") }) {
-		t.Errorf("%d removed, %q", e.Removed, e.Sentences)
+	e := Of(programWithHosts(host, routes...), programWithHosts(host, changed...), ours)
+	isSummary := func(s string) bool {
+		return strings.Contains(s, "(and 4999 more) of Mapping/0, ") && strings.Contains(s, " and 4997 more;")
+	}
+	if e.Changed != 5000 || !slices.ContainsFunc(e.Sentences, isSummary) {
+		t.Errorf("%d changed, %q", e.Changed, e.Sentences)
 	}
 }
 

@@ -50,7 +50,7 @@ func TestViolationDoesNotStopAnAdoptedRoute(t *testing.T) {
 			c.store(gateway, adopted)
 			text := dryRun()
 			t.Log(text)
-			for _, claim := range []string{"removes a route", "stops serving", " ends ", " changes "} {
+			for _, claim := range []string{"removes a route", "stops serving", " changes "} {
 				if strings.Contains(text, claim) || !strings.Contains(text, "change 0 and remove 0 routes") {
 					t.Errorf("got %q or a count in:\n%s", claim, text)
 				}

@@ -36,15 +36,20 @@ func TestWarningsAboutAMoveNameOnlyWhatItChanges(t *testing.T) {
 		`{apiVersion: v1, kind: Service, metadata: {name: web, namespace: blog}, spec: {ports: [{port: 80}]}}`,
 		secret("shop", "own", "shop.test"), secret("edge", "platform", "*.example.org"), gateway(""), shop, ingress("blog", ""))
 
-	if _, text := c.review(route, ""); strings.Contains(text, "ends") || strings.Contains(text, "blog") {
+	if _, text := c.review(route, ""); strings.Contains(text, "removes") || strings.Contains(text, "blog") {
 		t.Errorf("the first HTTPRoute gets %q", text)
 	}
 	named := gateway("{name: named, port: 80, protocol: HTTP, hostname: shop.test},")
-	if _, text := c.review(named, gateway("")); strings.Contains(text, "ends") || strings.Contains(text, "loses") {
+	if _, text := c.review(named, gateway("")); strings.Contains(text, "removes") || strings.Contains(text, "loses") {
 		t.Errorf("a further listener gets %q", text)
 	}
+	c.store(secret("blog", "own", "blog.test"))
+	_, text := c.review(ingress("blog", "{hosts: [blog.test], secretName: own}"), ingress("blog", ""))
+	if strings.Contains(text, "shop") {
+		t.Errorf("another team's first certificate gets %q", text)
+	}
 	c.store(route)
-	_, text := c.review(ingress("shop", ""), shop)
+	_, text = c.review(ingress("shop", ""), shop)
 	if want := "the certificate for shop.test changes from that of Secret/shop/own to that of a Secret of another namespace, which does not name"; !strings.Contains(text, want) {
 		t.Errorf("the removal of tls gets %q", text)
 	}

@@ -43,7 +43,7 @@ func TestWarningsStopAtAnyPointWithANote(t *testing.T) {
 			t.Fatalf("after %d checks, the decision is lost: %+v, %v", checks, out, err)
 		}
 		if !out.Abridged {
-			if checks < 5 || len(out.Access) != 2 || len(out.Removed) == 0 {
+			if checks < 5 || len(out.Access) != 2 || len(out.Stopped) == 0 {
 				t.Errorf("after %d checks, the warnings count as complete: %+v", checks, out)
 			}
 			return

@@ -85,12 +85,14 @@ type Outcome struct {
 	// Access describes how access would widen, one line per change, for the first few. Every new route exposes requests, so only
 	// DryRun reports that for a new object.
 	Access []string
-	// Removed describes how the requests of removed routes would be handled, one line per response, for the first few routes.
-	// It starts with the Services and source ranges that Gateways would lose, and ends with the advice for a Policy.
+	// Stopped describes the requests that would fail: the Services and source ranges that Gateways would lose, and then the first
+	// few removed routes.
+	Stopped []string
+	// Removed describes the removed routes whose requests would go elsewhere. It ends with the advice for a Policy.
 	Removed []string
 	// Unevaluated is the ID of the edited Policy, or of the edited exception's policy, if Effects lacks the decisions of that policy.
 	Unevaluated string
-	// Abridged means that Access and Removed are incomplete, so that this review and the waiting ones are decided in time.
+	// Abridged means that Access, Stopped and Removed are incomplete, so that this review and the waiting ones are decided in time.
 	Abridged bool
 }
 
@@ -147,8 +149,8 @@ func (t *Trial) DecideEdit(ctx context.Context, e Edit, admits func(*Outcome) bo
 	}
 
 	// The remaining steps only add warnings.
-	out.Removed = describeServiceLoss(r, o, e.Deletion)
-	out.Removed = append(out.Removed, describeSecondLists(w.base, r, e, out.Others)...)
+	out.Stopped = describeServiceLoss(r, o, e.Deletion)
+	out.Stopped = append(out.Stopped, describeSecondLists(w.base, r, e, out.Others)...)
 	isOwn := func(secret snapshot.Ref) bool { return secret.Namespace == o.Namespace }
 	for _, d := range certnames.Warnings(w.base, r, isOwn) {
 		d.Object = o.Ref // The route can be another team's.
@@ -166,7 +168,7 @@ func (t *Trial) DecideEdit(ctx context.Context, e Edit, admits func(*Outcome) bo
 	}
 	out.Access = append(out.Access, w.comparer.Warnings(w.base, r, reportsExposure)...)
 	if effects := out.Effects; effects.Removed+effects.Changed+len(effects.Drains) > 0 {
-		out.Removed = append(out.Removed, describeRemoved(w.base, r, e, out, adopted, deadline)...)
+		describeRemoved(w.base, r, e, out, adopted, deadline)
 	}
 	out.Removed = append(out.Removed, adopted.describe()...)
 	out.Removed = append(out.Removed, adviseReporting(w.base, r, e, out.Effects, adopted)...)

@@ -102,7 +102,7 @@ func TestDryRunReportsChanges(t *testing.T) {
 		{"a route before all", object(t, any3, "Mapping", "n", `"hostname": "*", "prefix": "/", "service": "other:80", "precedence": 5`), snapshot.Ref{},
 			[]string{"shadows prefix /", " more) of ", "Mapping/default/m5"}},
 		{"a host that goes", nil, base[1].Ref, []string{"loses host * to the default host"}},
-		{"a listener that goes", nil, base[0].Ref, []string{"drains listener ", " because the listener is removed", "ends prefix /0/ on * (and 8 more) of Mapping/default/m0, "}},
+		{"a listener that goes", nil, base[0].Ref, []string{"drains listener ", " because the listener is removed", "removes 6 routes of Mapping/default/m0, "}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			trial := newTrial()
@@ -114,7 +114,7 @@ func TestDryRunReportsChanges(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			effects := strings.Join(out.Effects.Sentences, "\n")
+			effects := strings.Join(slices.Concat(out.Stopped, out.Effects.Sentences), "\n")
 			if (len(c.want) == 0) != (effects == "") {
 				t.Errorf("the report is %q", effects)
 			}
@@ -130,7 +130,7 @@ func TestDryRunReportsChanges(t *testing.T) {
 		first := object(t, any3, "Mapping", "first", `"hostname": "*", "prefix": "/", "service": "other:80", "precedence": 5`)
 		trial.Observe(snapshot.Empty().Derive(append(slices.Clone(base), first), nil, nil))
 		out, err := trial.Review(t.Context(), object(t, mapping, 9, "/9/", false))
-		if want := []string{"loses prefix /9/ on * to an earlier route: Mapping/default/first"}; err != nil || !slices.Equal(out.Effects.Sentences, want) {
+		if want := []string{"loses prefix /9/ on * to an earlier route: Mapping/default/first; for example, GET http://any-name.invalid/9/ (port 8080)"}; err != nil || !slices.Equal(out.Effects.Sentences, want) {
 			t.Errorf("the report is %q, %v", out.Effects.Sentences, err)
 		}
 	})
@@ -245,7 +245,7 @@ func TestRejectedEditIsNotCompared(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if compared := []bool{out.Effects != nil, out.Access != nil, out.Removed != nil}; slices.Contains(compared, !admitted) {
+		if compared := []bool{out.Effects != nil, out.Access != nil, out.Stopped != nil}; slices.Contains(compared, !admitted) {
 			t.Errorf("admitted is %t, and the outcome is %+v", admitted, out)
 		}
 	}

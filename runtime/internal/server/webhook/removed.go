@@ -10,6 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/compare"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -20,37 +21,46 @@ const (
 	maxRemovedObjects = 10
 )
 
-// describeRemoved returns the lines of Outcome.Removed. The edit of an exception has no other effect, so these lines replace
-// a denial and the sentences of its outcome.
-func describeRemoved(before, after *translators.Result, e Edit, out *Outcome, adopted adoptedViolators,
-	stop access.Stopper) (lines []string) {
+// describeRemoved adds the removed routes to Outcome.Stopped and Outcome.Removed. The edit of an exception has no other effect, so
+// these lines replace a denial and the sentences of its outcome.
+func describeRemoved(before, after *translators.Result, e Edit, out *Outcome, adopted adoptedViolators, stop access.Stopper) {
 	removals, more := access.Removed(before, after, maxRemovedRoutes, stop)
 	isAdopted := map[string]bool{}
 	for ref := range adopted {
 		isAdopted[ref.String()] = true
 	}
-	var removed, broken []access.Removal
+	var stopped, broken, rerouted []access.Removal
 	for _, r := range removals {
+		out.Effects.CountRemoval(r)
 		switch {
 		case isAdopted[r.Object]:
+		case e.deletesRoutes() && writtenName(before, r.Object) == e.Object.Ref.String():
 		case !e.Deletion && hasRouteWithoutBackend(after, r): // as after a typo in a backend's port
 			broken = append(broken, r)
+		case r.Stops():
+			stopped = append(stopped, r)
 		default:
-			removed = append(removed, r)
+			rerouted = append(rerouted, r)
 		}
 	}
-	if removed != nil {
-		line := "removes " + summarizeRemovals(before, removed, "a route of ")
-		lines = append(lines, line+takeDenial(e, out, writtenName(before, removed[0].Object)))
+	describe := func(verb, prefix string, group []access.Removal) []string {
+		if group == nil {
+			return nil
+		}
+		return []string{verb + summarizeRemovals(before, group, prefix) + takeDenial(e, out, writtenName(before, group[0].Object))}
 	}
-	if broken != nil {
-		line := "breaks the backend reference of " + summarizeRemovals(before, broken, "")
-		lines = append(lines, line+takeDenial(e, out, writtenName(before, broken[0].Object)))
+	out.Stopped = append(out.Stopped, describe("removes ", "a route of ", stopped)...)
+	out.Stopped = append(out.Stopped, describe("breaks the backend reference of ", "", broken)...)
+	out.Removed = append(out.Removed, describe("removes ", "a route of ", rerouted)...)
+	if more && !e.deletesRoutes() {
+		out.Removed = append(out.Removed, "may remove more routes than are counted here; see `chancery diff` and `chancery policy diff`")
 	}
-	if more {
-		lines = append(lines, "may remove more routes than are counted here; see `chancery diff` and `chancery policy diff`")
-	}
-	return lines
+}
+
+// deletesRoutes reports whether the edit is meant to remove the object's own routes, which then need no warning.
+func (e Edit) deletesRoutes() bool {
+	mayDefineRoutes := e.Object.IsRoute() || !api.Known(e.Object.GroupKind())
+	return e.Deletion && !e.DryRun && mayDefineRoutes
 }
 
 // summarizeRemovals counts the routes, and describes the first removal. A single route follows the prefix instead.

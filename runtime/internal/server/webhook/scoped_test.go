@@ -156,11 +156,9 @@ func (c *comparedCluster) review(text string) (outcome string, isScoped bool) {
 		if err != nil {
 			c.t.Fatal(err)
 		}
-		// The match of a wildcard Ingress lists the hosts of all others. The sentence about a takeover depends on the compiler's cache.
-		effects := slices.DeleteFunc(out.Effects.Sentences, func(s string) bool {
-			return strings.Contains(s, "header not :authority") || strings.Contains(s, "takes over")
-		})
-		lines := slices.Concat(out.Access, out.Removed, effects, []string{fmt.Sprint("extends: ", out.Extends)})
+		// The sentence about a takeover depends on the compiler's cache.
+		effects := slices.DeleteFunc(out.Effects.Sentences, func(s string) bool { return strings.Contains(s, "takes over") })
+		lines := slices.Concat(out.Access, out.Stopped, out.Removed, effects, []string{fmt.Sprint("extends: ", out.Extends)})
 		for _, d := range slices.Concat(out.Own, out.Caused, out.Others) {
 			lines = append(lines, fmt.Sprint(d.Severity, " ", Sentence(&d)))
 		}
