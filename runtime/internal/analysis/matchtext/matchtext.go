@@ -20,6 +20,10 @@ func Describe(m *ir.Match) string {
 		if h.SupportsWithin() {
 			continue
 		}
+		if h.Within != "" && h.Invert {
+			parts = append(parts, "except "+h.Within)
+			continue
+		}
 		if h.Within != "" {
 			parts = append(parts, "within "+h.Within)
 			continue

@@ -13,6 +13,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -163,6 +164,9 @@ func (d *Describer) sourceOf(s Setting) Source {
 	if record, isRecorded := s.origin.backendRecord(); isRecorded {
 		return d.located(Source{Object: record.Object, Field: record.At})
 	}
+	if source, isOfTenant := d.tenantSource(s); isOfTenant {
+		return d.located(source)
+	}
 	var source Source
 	switch o := s.origin; {
 	case o.chain != nil && o.object == snapshot.Ref{}:
@@ -180,6 +184,26 @@ func (d *Describer) sourceOf(s Setting) Source {
 		source = d.routeSource(s)
 	}
 	return d.located(source)
+}
+
+// tenantSource returns the Tenant's field for a path within which the Tenant keeps a route, or which it takes from the route.
+func (d *Describer) tenantSource(s Setting) (_ Source, isOfTenant bool) {
+	grants := d.result.Intermediate.Grants
+	if grants == nil || s.origin.route == nil {
+		return Source{}, false
+	}
+	tenant := grants.Owner(first(s.origin.route.Origins).Namespace).Tenant
+	if tenant == nil {
+		return Source{}, false
+	}
+	ref := snapshot.Ref{Group: tenancy.Kind.Group, Kind: tenancy.Kind.Kind, Name: tenant.Name}
+	switch s.origin.field {
+	case "matches.except":
+		return Source{Object: ref, Field: "spec.except"}, true
+	case "matches.within": // The copy of a rule for another rule's guard has this field too.
+		return Source{Object: ref, Field: "spec.paths"}, slices.ContainsFunc(tenant.Paths, func(p tenancy.Path) bool { return p.Prefix == s.Value })
+	}
+	return Source{}, false
 }
 
 // backendRecord returns the source of a setting that belongs to the backend. It takes precedence over a RoutePolicy.
