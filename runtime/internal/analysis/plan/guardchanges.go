@@ -22,6 +22,8 @@ type GuardChange struct {
 	BecomesPublic bool
 	// Causes are the objects whose edit can have removed or weakened the guard, the most specific first.
 	Causes []snapshot.Ref
+	// Source is the object from which a lost or weakened guard came. It is set only if the route was closed or denied in between.
+	Source snapshot.Ref
 }
 
 // Widens reports whether the guard is lost or weakened.
@@ -37,8 +39,9 @@ func (f *Follower) compareGuards(c *comparer) (changes []GuardChange) {
 			continue
 		}
 		before := cmp.Or(p.partner, openings[p])
+		var sources map[snapshot.Ref]snapshot.Ref
 		if before == nil || before.rejectsAll() {
-			before = f.unserved.lastVersionOf(cmp.Or(before, p))
+			before, sources = f.unserved.lastVersionOf(cmp.Or(before, p))
 		}
 		if before == nil {
 			continue
@@ -54,6 +57,7 @@ func (f *Follower) compareGuards(c *comparer) (changes []GuardChange) {
 		for _, change := range guardChanges(before, p) {
 			change.Route = c.now.written(p.object)
 			if change.Widens() {
+				change.Source = sources[first(change.Causes)]
 				change.Causes = append(slices.Clip(change.Causes), change.Route)
 			}
 			changes = append(changes, change)

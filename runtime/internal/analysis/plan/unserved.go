@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/inventory"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -15,6 +16,8 @@ type lastServed struct {
 	written snapshot.Ref
 	// versions has each placement under all of its versionKeys.
 	versions map[pairKey]*placement
+	// guardSources maps the origins of their guards to the objects that users wrote.
+	guardSources map[snapshot.Ref]snapshot.Ref
 }
 
 // versionKeys identify a placement within its object, the most exact first. A route can return with another host or match.
@@ -27,17 +30,17 @@ func versionKeys(p *placement) []pairKey {
 }
 
 // lastVersionOf returns nil for a route that this process has not seen served.
-func (u unservedRoutes) lastVersionOf(p *placement) *placement {
+func (u unservedRoutes) lastVersionOf(p *placement) (_ *placement, guardSources map[snapshot.Ref]snapshot.Ref) {
 	last := u[p.object]
 	if last == nil {
-		return nil
+		return nil, nil
 	}
 	for _, key := range versionKeys(p) {
 		if version := last.versions[key]; version != nil {
-			return version
+			return version, last.guardSources
 		}
 	}
-	return nil
+	return nil, nil
 }
 
 // update records the routes that a step has stopped. It removes the objects that are served again as a whole, or no longer exist.
@@ -54,10 +57,10 @@ func (u unservedRoutes) update(c *comparer, exists func(snapshot.Ref) bool) {
 		}
 		// A renamed route escapes its policy, and is closed under its new name.
 		if old.partner != nil && old.partner.rejectsAll() {
-			u.add(old.partner, c.now.written(old.partner.object), old)
+			u.add(old.partner, c.now.written(old.partner.object), old).addGuardSources(c.old, old)
 		}
 		if !isPlaced[old.object] {
-			u.add(old, c.old.written(old.object), old)
+			u.add(old, c.old.written(old.object), old).addGuardSources(c.old, old)
 		}
 	}
 	maps.DeleteFunc(u, func(object snapshot.Ref, last *lastServed) bool {
@@ -67,13 +70,25 @@ func (u unservedRoutes) update(c *comparer, exists func(snapshot.Ref) bool) {
 }
 
 // add records the last served version of a placement.
-func (u unservedRoutes) add(p *placement, written snapshot.Ref, version *placement) {
+func (u unservedRoutes) add(p *placement, written snapshot.Ref, version *placement) *lastServed {
 	if u[p.object] == nil {
-		u[p.object] = &lastServed{written: written, versions: map[pairKey]*placement{}}
+		u[p.object] = &lastServed{written: written, versions: map[pairKey]*placement{}, guardSources: map[snapshot.Ref]snapshot.Ref{}}
 	}
 	// The partner and the listener would keep other routes and all filter chains in memory.
 	kept := &placement{servedRoute: &servedRoute{route: version.route, chain: version.chain}}
 	for _, key := range versionKeys(p) {
 		u[p.object].versions[key] = kept
+	}
+	return u[p.object]
+}
+
+// addGuardSources records the objects behind the guards of a version, because they can be deleted before the route returns.
+func (l *lastServed) addGuardSources(d *Describer, version *placement) {
+	for _, guard := range inventory.Guards(version.chain, version.route) {
+		for _, origin := range guard.Origins {
+			if o := d.object(origin); o != nil && o.Root().Ref != l.written {
+				l.guardSources[origin] = o.Root().Ref
+			}
+		}
 	}
 }

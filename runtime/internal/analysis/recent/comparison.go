@@ -43,6 +43,8 @@ type comparison struct {
 	losses []certnames.Loss
 
 	edits []edit
+	// isEdited has the objects of the edits.
+	isEdited map[snapshot.Ref]bool
 	// changesRules is set if a policy or translator has another revision.
 	changesRules bool
 	// resources and step are the results of compareRoutes.
@@ -77,6 +79,10 @@ func (c *comparison) findEdits() {
 		return cmp.Or(strings.Compare(label(a.author), label(b.author)), strings.Compare(a.name, b.name))
 	})
 	c.edits = slices.CompactFunc(c.edits, func(a, b edit) bool { return a.name == b.name })
+	c.isEdited = map[snapshot.Ref]bool{}
+	for _, e := range c.edits {
+		c.isEdited[e.object] = true
+	}
 }
 
 // hasExpired reports whether the old result depended on a time that has passed.

@@ -40,14 +40,23 @@ func (h *History) currentLostGuards() []LostGuards {
 // routesByText groups routes by an effect or a host.
 type routesByText map[string][]snapshot.Ref
 
-// add takes an effect such as "lost guard jwt, now public".
-func (r routesByText) add(g plan.GuardChange) {
+// effectOf returns a text such as "lost guard jwt, now public".
+func (c *comparison) effectOf(g plan.GuardChange) string {
 	text := g.Change + " guard " + g.Guard
 	if g.BecomesPublic {
 		text += ", now public"
 	}
-	r[text] = append(r[text], g.Route)
+	// The edit that lets a denied route return is not the one that has removed its guard.
+	switch {
+	case g.Source == snapshot.Ref{}, c.isEdited[g.Source]:
+		return text
+	case c.existsNow(g.Source):
+		return text + " (it came from " + g.Source.String() + ")"
+	}
+	return text + " (it came from the deleted " + g.Source.String() + ")"
 }
+
+func (r routesByText) add(text string, route snapshot.Ref) { r[text] = append(r[text], route) }
 
 func (r routesByText) routes(text string) []snapshot.Ref {
 	return slices.Compact(slices.SortedFunc(slices.Values(r[text]), snapshot.Ref.Compare))
@@ -59,14 +68,17 @@ func (c *comparison) guards() (lines Excerpt) {
 		if change == plan.ChangedGuard && len(c.edits) == 0 {
 			continue // The gateway has fetched an issuer's keys or URLs.
 		}
-		effects := routesByText{}
+		effects, names := routesByText{}, map[string]string{}
 		for _, g := range c.step.Guards {
 			if g.Change == change {
-				effects.add(g)
+				text := c.effectOf(g)
+				effects.add(text, g.Route)
+				names[text] = g.Guard
 			}
 		}
 		for _, text := range slices.Sorted(maps.Keys(effects)) {
-			lines.add(Item{Text: text, Routes: c.routes(effects.routes(text)).First, Widens: plan.GuardChange{Change: change}.Widens()})
+			routes := c.routes(effects.routes(text)).First
+			lines.add(Item{Text: text, Guard: names[text], Routes: routes, Widens: plan.GuardChange{Change: change}.Widens()})
 		}
 	}
 	return lines
@@ -80,22 +92,23 @@ func (c *comparison) publicHosts() (hosts Excerpt) {
 }
 
 func (c *comparison) lostGuards() (all []LostGuards) {
-	isEdited := map[snapshot.Ref]bool{}
-	for _, e := range c.edits {
-		isEdited[e.object] = true
-	}
 	byObject := map[*snapshot.Object]routesByText{}
 	for _, g := range c.step.Guards {
 		if !g.Widens() {
 			continue
 		}
-		o := c.object(c.causeOf(g, isEdited))
+		o := c.object(c.causeOf(g))
+		if o == nil { // A translator can write a route without an object.
+			continue
+		}
+		if c.isForeign(g.Source, o.Ref) {
+			g.Source = snapshot.Ref{}
+		}
 		if byObject[o] == nil {
 			byObject[o] = routesByText{}
 		}
-		byObject[o].add(g)
+		byObject[o].add(c.effectOf(g), g.Route)
 	}
-	delete(byObject, nil) // A translator can write a route without an object.
 	for o, effects := range byObject {
 		var lines []string
 		for _, text := range slices.Sorted(maps.Keys(effects)) {
@@ -107,8 +120,8 @@ func (c *comparison) lostGuards() (all []LostGuards) {
 }
 
 // causeOf returns the edited object that has removed a guard. If that is unknown, it returns the route.
-func (c *comparison) causeOf(g plan.GuardChange, isEdited map[snapshot.Ref]bool) snapshot.Ref {
-	if i := slices.IndexFunc(g.Causes, func(ref snapshot.Ref) bool { return isEdited[ref] }); i >= 0 {
+func (c *comparison) causeOf(g plan.GuardChange) snapshot.Ref {
+	if i := slices.IndexFunc(g.Causes, func(ref snapshot.Ref) bool { return c.isEdited[ref] }); i >= 0 {
 		return g.Causes[i]
 	}
 	// A guard does not record a Policy that has added it, or the label by which a selector has found the route.
@@ -128,13 +141,15 @@ func (c *comparison) object(ref snapshot.Ref) *snapshot.Object {
 	return nil
 }
 
-// namesFor names the routes of an object's team, and counts the others. The Event of a cluster-scoped object is in the namespace
-// "default", whose readers are unknown.
+// isForeign reports whether the Event of an object must not name another one. The Event of a cluster-scoped object is in the
+// namespace "default", whose readers are unknown.
+func (c *comparison) isForeign(other, object snapshot.Ref) bool {
+	return object.Namespace == "" || c.teamOf(other.Namespace) != c.teamOf(object.Namespace)
+}
+
+// namesFor names the routes of an object's team, and counts the others.
 func (c *comparison) namesFor(object snapshot.Ref, routes []snapshot.Ref) string {
-	isForeign := func(route snapshot.Ref) bool {
-		return object.Namespace == "" || c.teamOf(route.Namespace) != c.teamOf(object.Namespace)
-	}
-	own := slices.DeleteFunc(slices.Clone(routes), isForeign)
+	own := slices.DeleteFunc(slices.Clone(routes), func(route snapshot.Ref) bool { return c.isForeign(route, object) })
 	others := report.Count(len(routes)-len(own), "route") + " of other teams"
 	switch len(own) {
 	case 0:

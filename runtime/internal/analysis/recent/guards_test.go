@@ -48,6 +48,12 @@ func TestChangeHasItsGuardsAndPublicHosts(t *testing.T) {
 	login := []string{keys("shop"), onShop("login", apiKey)}
 	const lostLogin = "lost guard apiKey, now public: HTTPRoute/shop/web"
 	const opened = lostLogin + " | new public hosts: shop.test"
+	lostEarlier := func(state string) string {
+		return "lost guard apiKey, now public (it came from " + state + "RoutePolicy/shop/login): HTTPRoute/shop/web"
+	}
+	returned := func(state string) string { return lostEarlier(state) + " | new public hosts: shop.test" }
+	closingOld := objecttest.Manifest("Policy", "edge/paths", `match: {namespaces: [shop]}, `+
+		`rego: "package chancery.route.paths\ndeny contains \"reserved\" if input.route.match.path == \"/\""`)
 	const openedList = "weakened guard ipAllow, now public: HTTPRoute/shop/web"
 	misdirected := strings.Replace(login[1], "name: web", "name: wbe", 1)
 	closingPolicy := objecttest.Manifest("Policy", "edge/none", denyShop)
@@ -91,7 +97,13 @@ func TestChangeHasItsGuardsAndPublicHosts(t *testing.T) {
 			opened, "RoutePolicy/shop/login " + lostLogin},
 		"a typo in the target is corrected": {login, [][]string{{misdirected}, login}, "", ""},
 		"a login is deleted while its route is denied": {login, [][]string{{closingPolicy}, {"!" + login[1]}, {"!" + closingPolicy}},
-			opened, "Policy/edge/none lost guard apiKey, now public: 1 route of other teams"},
+			returned("the deleted "), "Policy/edge/none lost guard apiKey, now public: 1 route of other teams"},
+		"a login is deleted before its route is fixed": {append([]string{closingOld, route("shop", "g", "/new")}, login...),
+			[][]string{{route("shop", "g", "/")}, {"!" + login[1]}, {route("shop", "g", "/new")}},
+			returned("the deleted "), "HTTPRoute/shop/web " + lostEarlier("the deleted ")},
+		"a login is edited while its route is denied": {login,
+			[][]string{{closingPolicy}, {onShop("login", "timeouts: {request: 5s}")}, {"!" + closingPolicy}},
+			returned(""), "Policy/edge/none lost guard apiKey, now public: 1 route of other teams"},
 		"a denied route returns with its login": {login, [][]string{{closingPolicy}, {"!" + closingPolicy}}, "", ""},
 		"a rotated key":                         {login, [][]string{{strings.Replace(login[0], "key-1", "key-2", 1)}}, "", ""},
 		"an allowlist for everyone": {[]string{onShop("ip", "ipAllow: [10.0.0.0/8]")}, [][]string{{onShop("ip", "ipAllow: [0.0.0.0/0]")}},
@@ -202,4 +214,47 @@ func TestLogNamesTwentyRoutesAndJSONAll(t *testing.T) {
 	testenv.Equal(t, "routes in JSON", strings.Count(string(text), "HTTPRoute/"), 33)
 	testenv.Equal(t, "the tenant's view", strings.Join(g.List().ForTenant("shop").Changes[0].Lines(5), " | "),
 		"timeouts.request: 0s (no limit) -> 5s; can reject requests: HTTPRoute/shop/web | timeouts.idle: (unset) -> 9s; can reject requests: the same routes")
+}
+
+func TestNewestChangesHaveTheEditThatRestoresAGuard(t *testing.T) {
+	t.Parallel()
+	g := start(t)
+	g.publish(keys("shop"), onShop("login", apiKey))
+	g.publish("!" + onShop("login", apiKey))
+	g.publish(onShop("limit", "localRateLimit: {requests: 1, unit: Second}"))
+	g.publish(onShop("again", apiKey))
+	g.publish(onShop("again", "apiKey: {secretRef: {name: keys}, clientHeader: x-client}"))
+	g.publish(route("blog", "g", "/new"))
+	var titles []string
+	for _, c := range g.List().Newest(1) {
+		titles = append(titles, c.Title())
+	}
+	testenv.Equal(t, "the newest changes", titles, []string{"~ HTTPRoute/blog/web", "+ RoutePolicy/shop/again", "- RoutePolicy/shop/login"})
+}
+
+func TestChangeNamesThePathsOfATenant(t *testing.T) {
+	t.Parallel()
+	// The long path has several conditions, and the short one has a single regular expression.
+	for grant, want := range map[string]string{
+		"hosts: [shop.test], except: [shop.test/a]":               "matches.except: (unset) -> /a on 1 route",
+		"hosts: [shop.test], except: [shop.test/music/store/new]": "matches.except: (unset) -> /music/store/new on 1 route",
+		"paths: [{host: shop.test, prefix: /store}]":              "matches.within: (unset) -> /store on 1 route",
+	} {
+		g := start(t)
+		g.publish(objecttest.Manifest("Tenant", "/shop", "owner: o, namespaces: [shop], "+grant))
+		if got := g.entries()[0]; !strings.Contains(got, want) || strings.Contains(got, "hidden") {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestExceptedHostDoesNotBecomePublicThroughTheWildcard(t *testing.T) {
+	t.Parallel()
+	g := start(t)
+	g.publish("!"+route("blog", "g", "/"), "!"+route("wiki", "g", "/"), strings.Replace(route("shop", "g", "/"), "shop.test", "'*.test'", 1),
+		objecttest.Manifest("Tenant", "/shop", "owner: o, namespaces: [shop], hosts: ['*.test'], except: [blog.test]"))
+	earlier := len(g.entries())
+	g.publish(route("blog", "g", "/posts"), keys("blog"), strings.Replace(onShop("login", apiKey), "shop", "blog", 1))
+	testenv.Equal(t, "new changes", len(g.entries()), earlier+1)
+	testenv.Equal(t, "the record", g.access(earlier), "")
 }

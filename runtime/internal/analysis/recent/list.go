@@ -42,6 +42,9 @@ type Change struct {
 	Settings    Excerpt `json:"settings,omitzero"`
 	// Only a change of the platform has Resources.
 	Resources []string `json:"resources,omitempty"`
+
+	// Restores marks the first later change of a lost or weakened guard. Only List.Newest sets it.
+	Restores bool `json:"-"`
 }
 
 // Excerpt is a list, of which a text shows only the first items.
@@ -61,6 +64,8 @@ type Item struct {
 
 	// WithoutCounts is the Text of a setting for a tenant.
 	WithoutCounts string `json:"-"`
+	// Guard is the name of the guard in an item of Change.Guards.
+	Guard string `json:"-"`
 }
 
 func (e *Excerpt) add(item Item) {
@@ -246,22 +251,43 @@ func (l List) ForTenant(tenant string) List {
 	return List{Since: l.Since, Changes: changes}
 }
 
-// Newest returns n changes, and every older one that widens access. The n include the newest one of the platform, however many
-// changes of teams follow it.
+// Newest returns n changes, and every older one that widens access or restores a guard. The n include the newest one of the
+// platform, however many changes of teams follow it.
 func (l List) Newest(n int) (newest []Change) {
 	ofPlatform := slices.IndexFunc(l.Changes, func(c Change) bool { return c.Cause == Platform })
 	if ofPlatform >= n {
 		n-- // The platform's change takes the last place.
 	}
+	restores := l.restoring()
 	for i, c := range l.Changes {
-		if i < n || i == ofPlatform || c.Widens() {
+		c.Restores = restores[i]
+		if i < n || i == ofPlatform || c.Widens() || c.Restores {
 			newest = append(newest, c)
 		}
 	}
 	return newest
 }
 
-// Write prints the ten newest changes, and the older ones that widen access.
+// restoring returns the positions of the changes that first add or change a guard after a route has lost or weakened it.
+func (l List) restoring() map[int]bool {
+	type routeGuard struct{ route, guard string }
+	restores, isLost := map[int]bool{}, map[routeGuard]bool{}
+	for i, c := range slices.Backward(l.Changes) {
+		// One change can weaken a guard on one rule, and change it on another. The widening items are first, and must count last.
+		for _, item := range slices.Backward(c.Guards.First) {
+			for _, route := range item.Routes {
+				key := routeGuard{route.Text, item.Guard}
+				if isLost[key] && !item.Widens {
+					restores[i] = true
+				}
+				isLost[key] = item.Widens
+			}
+		}
+	}
+	return restores
+}
+
+// Write prints the ten newest changes, and the older ones that widen access or restore a guard.
 func (l List) Write(out io.Writer) error {
 	fmt.Fprintf(out, "recent changes (this replica, since %s)\n", l.Since.UTC().Format("2006-01-02 15:04 MST"))
 	if len(l.Changes) == 0 {
