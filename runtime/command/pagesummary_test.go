@@ -106,3 +106,35 @@ func TestPageWith300RoutesStaysShort(t *testing.T) {
 		}
 	}
 }
+
+func TestPageOnAPhoneShowsAllRoutesOfAHostAndCountsMatches(t *testing.T) {
+	b := browser.Start(t)
+	documents := []string{
+		objecttest.Manifest("Listener", "default/l", "port: PORT_CLEAR, protocol: HTTP, securityModel: INSECURE, hostBinding: {namespace: {from: ALL}}"),
+		objecttest.Manifest("Host", "default/h", "hostname: '*', requestPolicy: {insecure: {action: Route}}"),
+	}
+	// The first host has three routes. With more hosts than the overview has, the section gets a link to its view.
+	for i := range 12 {
+		spec := fmt.Sprintf("hostname: team-%d.test, prefix: /r%d/, service: other.test, host_redirect: true", max(0, i-2), i)
+		documents = append(documents, objecttest.Manifest("Mapping", fmt.Sprint("shop/route-", i), spec))
+	}
+	s := start(t, map[string]string{"all.yaml": strings.Join(documents, "\n---\n")})
+	b.Call("Emulation.setDeviceMetricsOverride", `{"width": 390, "height": 800, "deviceScaleFactor": 1, "mobile": false}`)
+	b.Call("Page.navigate", `{"url": "http://127.0.0.1:%d/ambassador/v0/diag/"}`, s.health)
+	b.WaitFor("/diag/")
+	b.Screenshot("phone")
+	if got := b.Eval(`[...document.querySelector(".host tbody").rows].filter(e => e.checkVisibility()).length`); got != "3" {
+		t.Errorf("%s of the host's 3 routes are visible", got)
+	}
+	// A link to a search opens the top of the page, and the form opens its own section.
+	for _, query := range []string{"q=team-0.test/r1/", "q=http://team-0.test/r1/#search"} {
+		b.Call("Page.navigate", `{"url": "http://127.0.0.1:%d/ambassador/v0/diag/?%s"}`, s.health, query)
+		b.WaitFor(query)
+		const onScreen = `[...document.querySelectorAll(".scope")].filter(e => e.getBoundingClientRect().top >= 0 &&
+			e.getBoundingClientRect().bottom < innerHeight).map(e => e.innerText).join()`
+		if got := b.Eval(onScreen); got != "The filter matches 3 routes and 0 diagnostics." {
+			t.Errorf("%s: the screen has %q", query, got)
+		}
+	}
+	b.Screenshot("phone-search")
+}

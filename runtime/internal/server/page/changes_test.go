@@ -34,19 +34,23 @@ func TestChangeHasItsDate(t *testing.T) {
 
 func TestOverviewKeepsAndMarksALostGuard(t *testing.T) {
 	t.Parallel()
-	change := func(effect string, widens bool) []recent.Change {
+	change := func(verb, guard string, widens bool) []recent.Change {
 		routes := []recent.Item{{Text: "HTTPRoute/shop/web", Team: "shop"}}
 		return []recent.Change{{Cause: recent.Team, Teams: []string{"shop"}, Objects: recent.Excerpt{First: routes},
-			Guards: recent.Excerpt{First: []recent.Item{{Text: effect, Routes: routes, Widens: widens}}}}}
+			Guards: recent.Excerpt{First: []recent.Item{{Text: verb + " guard " + guard, Guard: guard, Routes: routes, Widens: widens}}}}}
 	}
 	s := site(t)
-	s.RecentChanges.Changes = slices.Concat(slices.Repeat(change("new guard oidc", false), 40), change("lost guard jwt", true))
+	s.RecentChanges.Changes = slices.Concat(slices.Repeat(change("new", "oidc", false), 40), change("new", "jwt", false), change("lost", "jwt", true))
 	for _, query := range []string{"?", "?tenant=shop"} {
 		_, body := load(t, s, query)
 		_, row, _ := strings.Cut(body, `<tr class="widens">`)
 		row, _, _ = strings.Cut(row, "</tr>")
 		if !strings.Contains(row, `<strong class="tag error">lost guard jwt:</strong>`) || strings.Contains(row, "clamp") {
 			t.Errorf("%s: want a marked line that is never clamped in %q", query, row)
+		}
+		_, row, _ = strings.Cut(body, `<tr class="restores">`)
+		if row, _, _ = strings.Cut(row, "</tr>"); !strings.Contains(row, "new guard jwt") {
+			t.Errorf("%s: want the change that restores the guard in %q", query, row)
 		}
 		if got := strings.Count(body, "new guard oidc"); got != 3 {
 			t.Errorf("%s: got %d other changes, want 3", query, got)

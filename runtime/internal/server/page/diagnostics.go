@@ -60,6 +60,7 @@ func (v *view) addDiagnostics(all []snapshot.Diagnostic) {
 		}
 	}
 	v.Errors = len(errors)
+	v.foundDiagnostics = len(found)
 	v.FirstErrors = head(grouped(errors), summaryErrors)
 	slices.SortStableFunc(found, func(a, b snapshot.Diagnostic) int { return cmp.Or(cmp.Compare(a.Severity, b.Severity), a.Compare(b)) })
 	if !v.isPaged("findings") { // The errors of a few teams must not hide a warning about the whole gateway.

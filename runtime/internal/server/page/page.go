@@ -157,6 +157,8 @@ type view struct {
 
 	query  url.Values
 	tenant tenantFilter
+	// foundDiagnostics counts those that match the search. Listed has one row for equal ones.
+	foundDiagnostics int
 	// These are nil before the first compile.
 	describer *plan.Describer
 	clusters  map[string]*ir.Cluster

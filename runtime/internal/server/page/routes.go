@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -90,8 +91,8 @@ func (v *view) selectsRoute(r route) bool {
 		return false
 	}
 	// The path of a URL does not narrow the list: /cart/7 can be served by a prefix or a regular expression.
-	if host := hostOfURL(v.Query); host != "" {
-		return hasHost(r.Host, host)
+	if host := hostOfURL(v.Query); host != "" && hasHost(r.Host, host) {
+		return true
 	}
 	texts := slices.Concat([]string{r.Host, r.Path, r.Access, r.Tenant, r.Owner}, r.Backends, r.Guards)
 	for _, o := range r.origins {
@@ -112,8 +113,14 @@ func hasHost(names, filter string) bool {
 	return false
 }
 
-// hostOfURL returns the host of an absolute URL, or "" for another text.
+// withoutScheme matches shop.test/cart and localhost:8080/cart, but neither the object shop/web nor the path /cart.
+var withoutScheme = regexp.MustCompile(`^(?:localhost|[^/\s]+[.:][^/\s]+)/\S*$`)
+
+// hostOfURL returns the host of a URL, which can lack its scheme, or "" for another text.
 func hostOfURL(text string) string {
+	if withoutScheme.MatchString(text) {
+		text = "http://" + text
+	}
 	u, err := url.Parse(text)
 	if err != nil {
 		return ""

@@ -1,6 +1,9 @@
 package page
 
 import (
+	"fmt"
+	"regexp"
+	"slices"
 	"testing"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/routetable"
@@ -41,7 +44,7 @@ func TestRouteFilters(t *testing.T) {
 		objecttest.Manifest("Host", "app/wide", "hostname: '*.wide.test', requestPolicy: {insecure: {action: Route}}"),
 		objecttest.Manifest("Mapping", "app/wide", "hostname: '*.wide.test', prefix: /, service: wide"),
 		objecttest.Manifest("TCPMapping", "app/db", "port: 5432, service: 'db:5432'"),
-		mapping("app/open", "prefix: /open/, service: web, bypass_auth: true"),
+		mapping("app/open", "prefix: /open/v1.0/users, service: web, bypass_auth: true"),
 		mapping("app/login", "prefix: /login/, service: web"),
 		mapping("app/moved", "prefix: /moved/, service: other.test, host_redirect: true"),
 		mapping("app/invalid", "prefix: /pay/, service: pay, tls: missing"))
@@ -51,10 +54,42 @@ func TestRouteFilters(t *testing.T) {
 		"host=a.wide.test:8080":               {"Mapping/app/wide", "!app/open"},
 		"host=wide.test&q=authServic":         {"Mapping/app/wide", "!app/db"},
 		"q=https://A.wide.test:8443/cart?x=1": {"Mapping/app/wide", "!app/open", "Explain this request"},
+		"q=A.wide.test:8443/cart?x=1":         {"Mapping/app/wide", "!app/open", "Explain this request"},
+		"host=a.wide.test/cart":               {"Mapping/app/wide", "!app/open"},
+		"q=v1.0/users":                        {"Mapping/app/open"},
 		"host=https://a.wide.test/cart":       {"Mapping/app/wide", "!app/open"},
 		"q=Mapping/app/open":                  {"Public routes: 1 of 1", "!Explain this request"},
 		"access=public&q=login":               {"No routes match the filter."},
 	} {
 		expectText(t, s, "?view=routes&"+query, want...)
+	}
+}
+
+func TestOverviewStartsWithTheNumberOfMatches(t *testing.T) {
+	t.Parallel()
+	s := site(t, mapping("app/cart", "prefix: /cart/, service: web, colour: red"), mapping("app/pay", "prefix: /pay/, service: web"))
+	expectText(t, s, "?q=app/cart", "Envoy proxies The filter matches 1 route and 1 diagnostic .")
+	expectText(t, s, "?q=Mapping/app", "The filter matches 2 routes and")
+	expectText(t, s, "?", "!The filter matches")
+}
+
+func TestPagesOfRoutesHaveEachRejectedRouteOnce(t *testing.T) {
+	t.Parallel()
+	var manifests, want, got []string
+	for i := range 94 {
+		manifests = append(manifests, mapping(fmt.Sprint("app/served", i), fmt.Sprintf("prefix: /%d/, service: web", i)))
+	}
+	for i := range 12 {
+		name := fmt.Sprint("app/rejected", 10+i)
+		manifests = append(manifests, mapping(name, "prefix: '/(', prefix_regex: true, service: web"))
+		want = append(want, name)
+	}
+	s := site(t, manifests...)
+	for _, query := range []string{"?view=routes", "?view=routes&rp=2"} {
+		page, _ := load(t, s, query)
+		got = append(got, regexp.MustCompile(`app/rejected\d+`).FindAllString(text(page), -1)...)
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

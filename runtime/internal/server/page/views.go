@@ -114,9 +114,22 @@ func link(q url.Values) string {
 // isPaged reports whether the section has pages, and not only its first rows. The results of a search have them in the overview too.
 func (v *view) isPaged(name string) bool {
 	searchesFindings := name == "findings" && v.Query != ""
-	hasRouteFilter := v.Query+v.Host != "" || v.OnlyPublic
-	searchesRoutes := name == "routes" && hasRouteFilter
+	searchesRoutes := name == "routes" && v.hasRouteFilter()
 	return v.View != "" || searchesFindings || searchesRoutes || v.query.Has(sections[name].pageKey)
+}
+
+func (v *view) hasRouteFilter() bool { return v.Query+v.Host != "" || v.OnlyPublic }
+
+// Matches counts the results of a search on the overview, with links to their sections, which are far down the page.
+func (v *view) Matches() []source {
+	if v.View != "" || !v.hasRouteFilter() {
+		return nil
+	}
+	matches := []source{{count{"route", v.Routes.Selected}.String(), "#routes"}}
+	if v.Query != "" { // The other filters do not apply to diagnostics.
+		matches = append(matches, source{count{"diagnostic", v.foundDiagnostics}.String(), "#findings"})
+	}
+	return matches
 }
 
 // pager leads through a long list.
