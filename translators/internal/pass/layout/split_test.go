@@ -24,7 +24,7 @@ func TestSplitGivesEachNameItsOwnRoutes(t *testing.T) {
 			[]string{"*: /all", "a.test: /a /all"}},
 		"a name with an optional dot": {
 			ignoringPort(config("c", virtualHost("*", route("/a", hostRegex(`(?i)a\.test\.?(?::[0-9]*)?`))))),
-			[]string{"*:", "a.test: /a", "a.test.: /a"}},
+			[]string{"*:", "a.test a.test.: /a"}},
 		"one port": {
 			config("c", virtualHost("*", route("/a", exactHost("a.test:80")))),
 			[]string{"*:", "a.test:80: /a(a.test:80)"}},
