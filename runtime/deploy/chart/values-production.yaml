@@ -10,8 +10,6 @@ env:
   CHANCERY_CERTS_SINGLE_NAMESPACE: "true"
   # Do not apply the Tenants and policies that are annotated for another installation. The guards of RoutePolicies still apply.
   CHANCERY_IGNORE_OTHER_INSTALLATIONS: "true"
-  # Create Envoy's traffic statistics of a backend with its first request, which saves memory for idle backends.
-  CHANCERY_DEFER_BACKEND_STATS: "true"
 
 # A JSON access log, span attributes and metrics that name each request's tenant and route.
 trafficAttribution: true

@@ -38,7 +38,7 @@ var localNames = map[string]string{
 	"belongs to such a setting": `policy-key-id policy-key-scope policy-log-mask`,
 	"changes only Envoy's process or bootstrap": `envoy-concurrency envoy-base-id envoy-log-level envoy-outlives drain-time admin-port
 		ready-port defer-backend-stats incremental-listeners max-connections envoy-max-heap-mib keep-stalled-streams pool zone node-name
-		statsd dogstatsd statsd-host statsd-port statsd-flush-interval statsd-entity-id`,
+		statsd dogstatsd statsd-host statsd-port statsd-flush-interval statsd-entity-id all-envoy-stats`,
 	"changes only the control plane's process": `webhook-address webhook-configuration apiext-address apiext-service validator
 		require-validator shutdown-delay shutdown-grace ads-address fleet-address fleet-service control-plane-only reconfig-max-delay
 		fast-reconfigure snapshot-address snapshot-external-address accept-snapshots cluster-id log-level log-format max-withdrawn-percent

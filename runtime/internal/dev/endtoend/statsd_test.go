@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -17,11 +18,18 @@ func TestStatsd(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		env  map[string]string
-		want string // a line that the sink receives
+		want []string // lines that the sink receives
 	}{
-		{"statsd", map[string]string{"STATSD_HOST": "localhost"}, `(?m)^envoy\.http\.ingress_http\.downstream_rq_2xx:[1-9][0-9]*\|c$`},
-		{"datadog", map[string]string{"STATSD_HOST": "127.0.0.1", "DOGSTATSD": "true", "DD_ENTITY_ID": "pod-1"},
-			`(?m)^envoy\.http\.downstream_rq_xx:[1-9][0-9]*\|c\|#.*dd\.internal\.entity_id:pod-1`},
+		{"statsd", map[string]string{"STATSD_HOST": "localhost"}, []string{
+			`(?m)^envoy\.http\.ingress_http\.downstream_rq_2xx:[1-9][0-9]*\|c$`,
+			`(?m)^envoy\.cluster\.shop\.upstream_rq_total:[1-9][0-9]*\|c$`,
+			`(?m)^envoy\.cluster\.shop\.upstream_rq_200:[1-9][0-9]*\|c$`,
+		}},
+		{"datadog", map[string]string{"STATSD_HOST": "127.0.0.1", "DOGSTATSD": "true", "DD_ENTITY_ID": "pod-1"}, []string{
+			`(?m)^envoy\.http\.downstream_rq_xx:[1-9][0-9]*\|c\|#.*dd\.internal\.entity_id:pod-1`,
+			`(?m)^envoy\.cluster\.upstream_rq_total:[1-9][0-9]*\|c\|#.*envoy\.cluster_name:shop`,
+			`(?m)^envoy\.cluster\.upstream_rq:[1-9][0-9]*\|c\|#.*envoy\.response_code:200`,
+		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			conn, err := net.ListenPacket("udp", "127.0.0.1:0")
@@ -50,14 +58,14 @@ func TestStatsd(t *testing.T) {
 			start(t, map[string]string{"a.yaml": join(
 				object("Listener", "clear", fmt.Sprintf("port: %d, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}", port)),
 				object("Host", "web", "hostname: web.example.com, requestPolicy: {insecure: {action: Route}}"),
-				object("Mapping", "web", fmt.Sprintf("hostname: web.example.com, prefix: /, service: \"127.0.0.1:%d\"", newBackend(t, "a", nil).port)),
+				object("Mapping", "web", fmt.Sprintf("hostname: web.example.com, prefix: /, stats_name: shop, service: \"127.0.0.1:%d\"", newBackend(t, "a", nil).port)),
 			)})
-			line := regexp.MustCompile(c.want)
+			isMissing := func(line string) bool { return !regexp.MustCompile(line).MatchString(got.String()) }
 			testenv.Eventually(t, "the StatsD sink receives a request's statistics", func() bool {
 				if _, err := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/", port), "web.example.com", nil); err != nil {
 					return false
 				}
-				return line.MatchString(got.String())
+				return !slices.ContainsFunc(c.want, isMissing)
 			})
 		})
 	}
