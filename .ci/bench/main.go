@@ -29,12 +29,14 @@ var (
 	onlyShapes  = flag.Bool("shapes", false, "measure only the shapes")
 	onlyWaits   = flag.Bool("waits", false, "measure only the commands that users wait for")
 	onlyReviews = flag.Bool("reviews", false, "measure only review and diff, and compare with the previous release")
+	onlyFleet   = flag.Bool("fleet", false, "measure only the cost of a fleet")
+	fleetEdits  = flag.Int("edits", 30, "edits, one each second, in each measurement of the fleet")
 	modules     = flag.String("modules", "bin/modules", "directory that make modules writes")
 	runs        = flag.Int("runs", 5, "runs of each command")
 
-	sizing      = flag.Bool("sizing", false, "print only the memory of a pod for each shape")
-	sizedHosts  = flag.String("hosts", "2000", "numbers of hosts for -sizing")
-	sizedShapes = flag.String("match", ".", "regular expression that selects the shapes for -sizing")
+	sizing        = flag.Bool("sizing", false, "print only the memory of a pod for each shape")
+	sizedHosts    = flag.String("hosts", "2000", "numbers of hosts for -sizing")
+	matchedShapes = flag.String("match", ".", "regular expression that selects the shapes for -sizing and -fleet")
 )
 
 // results holds measurements by benchmark name and unit.
@@ -59,6 +61,9 @@ func main() {
 		r.measureReviews()
 		print(&text, r.order, r.numbers)
 		r.printTargets(&text, reviewTargets)
+	} else if *onlyFleet {
+		r.measureFleet()
+		print(&text, r.order, r.numbers)
 	} else if *onlyWaits {
 		r.measureWaits()
 		print(&text, r.order, r.numbers)
@@ -66,6 +71,7 @@ func main() {
 	} else {
 		r.measureShapes()
 		if !*onlyShapes {
+			r.measureFleet()
 			r.measureWaits()
 			r.measureReviews()
 			r.measureCommands()

@@ -31,6 +31,7 @@ type server struct {
 	healthPort int
 	adminPort  int
 	paths      int // of the first host
+	moves      int // calls of moveRoute
 }
 
 // serve starts a server with additional flags, and calls measure without waiting for it to be ready.
@@ -57,19 +58,28 @@ func serve(shape shapes.Shape, hosts int, flags []string, measure func(*server))
 	s.write("edited.yaml", edited)
 
 	port := func(i int) string { return strconv.Itoa(ports[i]) }
-	s.cmd = exec.Command(*binary, append([]string{"serve", input, "--envoy", *envoy, "--state-dir", filepath.Join(s.dir, "state"), "--log-level", "error",
-		"--shutdown-grace", "0s", "--bind-address", "127.0.0.1", "--health-address", "127.0.0.1", "--health-port", port(2),
+	s.cmd = startChancery(append([]string{"serve", input, "--state-dir", filepath.Join(s.dir, "state"),
+		"--bind-address", "127.0.0.1", "--health-port", port(2),
 		"--admin-port", port(3), "--ready-port", port(4), "--ads-address", "127.0.0.1:" + port(5),
-		"--snapshot-address", "127.0.0.1:" + port(6), "--snapshot-external-address", "127.0.0.1:" + port(7)}, flags...)...)
-	s.cmd.Stderr = os.Stderr
-	check(s.cmd.Start())
-	defer func() {
-		check(s.cmd.Process.Signal(syscall.SIGTERM))
-		if err := s.cmd.Wait(); err != nil {
-			log.Printf("%s: %v", s.cmd, err)
-		}
-	}()
+		"--snapshot-address", "127.0.0.1:" + port(6), "--snapshot-external-address", "127.0.0.1:" + port(7)}, flags...))
+	defer stopChancery(s.cmd)
 	measure(s)
+}
+
+// startChancery starts the command serve or proxy.
+func startChancery(args []string) *exec.Cmd {
+	args = append(args, "--envoy", *envoy, "--log-level", "error", "--shutdown-grace", "0s", "--health-address", "127.0.0.1")
+	cmd := exec.Command(*binary, args...)
+	cmd.Stderr = os.Stderr
+	check(cmd.Start())
+	return cmd
+}
+
+func stopChancery(cmd *exec.Cmd) {
+	check(cmd.Process.Signal(syscall.SIGTERM))
+	if err := cmd.Wait(); err != nil {
+		log.Printf("%s: %v", cmd, err)
+	}
 }
 
 func (s *server) write(name, text string) {
@@ -84,6 +94,16 @@ func (s *server) addRoutes(n int) {
 		s.write("edited.yaml", s.shape.HostRoutes(0, s.paths))
 		s.await(0, s.paths-1)
 	}
+}
+
+// moveRoute gives the first host one further route with a new path, and waits until that is served. Unlike addRoutes, it can be
+// repeated without exceeding the 16 rules of an HTTPRoute.
+func (s *server) moveRoute() {
+	s.moves++
+	last, moved := s.paths, s.paths+s.moves
+	routes := s.shape.HostRoutes(0, last+1)
+	s.write("edited.yaml", strings.Replace(routes, fmt.Sprintf(`"/p%d"`, last), fmt.Sprintf(`"/p%d"`, moved), 1))
+	s.await(0, moved)
 }
 
 // addHost adds the host that follows the existing ones, and waits until it is served.

@@ -22,7 +22,7 @@ const workers = "2"
 func printSizing() {
 	fmt.Println("| Shape | Hosts | Chancery | Serving Envoy | Validating Envoy | Pod | Heap |\n|---|---|---|---|---|---|---|")
 	for _, s := range shapes.All() {
-		if !regexp.MustCompile(*sizedShapes).MatchString(s.String()) {
+		if !regexp.MustCompile(*matchedShapes).MatchString(s.String()) {
 			continue
 		}
 		for hosts := range strings.SplitSeq(*sizedHosts, ",") {
@@ -37,7 +37,8 @@ func printSizing() {
 // Envoy's heap also covers a new host, which has a new certificate if the shape has one for each host.
 func peakUsage(shape shapes.Shape, hosts int) (peak usage, heapBytes int) {
 	usagePeak, heapPeak := make(chan usage, 1), make(chan int, 1)
-	serve(shape, hosts, []string{"--envoy-concurrency", workers}, func(s *server) {
+	// The backends are idle, but a pod must have the memory for the statistics of busy ones.
+	serve(shape, hosts, []string{"--envoy-concurrency", workers, "--all-envoy-stats"}, func(s *server) {
 		watchingHeap, stopHeap := context.WithCancel(context.Background())
 		defer stopHeap()
 		watchingUsage, stopUsage := context.WithCancel(watchingHeap)

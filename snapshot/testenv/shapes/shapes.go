@@ -23,6 +23,8 @@ type Shape struct {
 	Split bool
 	// Routes is the number of paths per host, from /p0 on. The default is 4.
 	Routes int
+	// Aliases is the number of further host names of each HTTPRoute. No certificate has them.
+	Aliases int
 	// The ports default to 8080, 8443 and 9001. All endpoints are on 127.0.0.1.
 	HTTPPort, HTTPSPort, BackendPort int
 }
@@ -108,7 +110,11 @@ func (s Shape) HostRoutes(i, paths int) string {
 		if s.TLS == "own" {
 			parent = fmt.Sprintf(`{"kind":"ListenerSet","name":%q}`, name)
 		}
-		w.add(gatewayAPI, "HTTPRoute", namespace, object, `"spec":{"parentRefs":[%s],"hostnames":[%q],"rules":[%s]}`, parent, Hostname(i), rules)
+		hostnames := fmt.Sprintf("%q", Hostname(i))
+		for alias := range s.Aliases {
+			hostnames += fmt.Sprintf(`,"%s.%d.example.com"`, name, alias)
+		}
+		w.add(gatewayAPI, "HTTPRoute", namespace, object, `"spec":{"parentRefs":[%s],"hostnames":[%s],"rules":[%s]}`, parent, hostnames, rules)
 	}
 	rule := func(p int) string {
 		return fmt.Sprintf(`{"matches":[{"path":{"type":"PathPrefix","value":"/p%d"}}],"backendRefs":[{"name":%q,"port":80}]}`, p, name)
