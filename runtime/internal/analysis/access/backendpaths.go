@@ -79,8 +79,9 @@ type backendPath struct {
 	// guardedBy are the origins of another route that forwards the path, and lacking are its further guards.
 	guardedBy []ir.Origin
 	lacking   []strength.Weakening
-	// alias is the backend of that route if it is not known to be the same.
-	alias string
+	// alias is the backend of that route if it has another name. sharesPlace is set if it is known to lead to the same place.
+	alias       string
+	sharesPlace bool
 }
 
 // pathSearch compares the paths that backends receive.
@@ -115,8 +116,17 @@ func (x *pathSearch) newPath(w *Widening, services []string) (best *backendPath)
 
 // guardedPath is like newPath for the paths that a route of the index forwards behind further guards.
 func (x *pathSearch) guardedPath(w *Widening, services []string, index *backendIndex) (best *backendPath) {
+	// ownName has the route's own backend for each other name of it.
+	ownName := map[string]string{}
+	for _, own := range services {
+		for _, other := range x.sharingPlaces(own, index) {
+			if !slices.Contains(services, other) {
+				ownName[other] = own
+			}
+		}
+	}
 	compared := 0
-	for _, service := range slices.Concat(services, x.aliases(services, index)) {
+	for _, service := range slices.Concat(services, slices.Sorted(maps.Keys(ownName)), x.aliases(services, index)) {
 		for _, own := range (forwarders{}).add("", forwarder{path: w.site.rule().conditions[0]}, swapsOf(w.Route)) {
 			for other := range index.guardedRoutes(service).matching("", own.key, true) {
 				compared++
@@ -133,10 +143,18 @@ func (x *pathSearch) guardedPath(w *Widening, services []string, index *backendI
 				if p == nil {
 					continue
 				}
-				p.guardedBy, p.lacking = other.route.Origins, lacking
-				if !slices.Contains(services, service) {
+				if ownName[service] != "" {
+					// The clients may have reached the path under either name.
+					p = x.sharedPath(w, ownName[service], &own, other)
+					if p == nil {
+						continue
+					}
+					p.alias = service
+					p.sharesPlace = true
+				} else if !slices.Contains(services, service) {
 					p.alias, p.certain = service, false
 				}
+				p.guardedBy, p.lacking = other.route.Origins, lacking
 				if p.certain {
 					return p
 				}

@@ -136,6 +136,8 @@ type backendIndex struct {
 	// clusters has a cluster for each service, and withGuards caches guardedServices.
 	clusters   map[string]*ir.Cluster
 	withGuards []string
+	// places is nil unless the comparison follows Services to their places.
+	places *placeIndex
 }
 
 func (x *backendIndex) routesTo(service string) []servedRoute {
@@ -159,6 +161,9 @@ func (x *backendIndex) routesTo(service string) []servedRoute {
 					if r.IsForSpellings() {
 						continue
 					}
+					for _, m := range mirrorsOf(r) {
+						x.clusters[s.service(m.Cluster)] = s.cluster(m.Cluster)
+					}
 					for i, name := range s.services(r) {
 						if i < len(r.Forward.Clusters) {
 							x.clusters[name] = s.cluster(r.Forward.Clusters[i].Cluster)
@@ -172,9 +177,10 @@ func (x *backendIndex) routesTo(service string) []servedRoute {
 	return x.routes[service]
 }
 
-// clusterOf returns a cluster that leads to the service. It is empty if no route does.
+// clusterOf returns a cluster that leads to the service. It is empty if no route or mirror does.
 func (x *backendIndex) clusterOf(service string) *ir.Cluster {
-	if len(x.routesTo(service)) == 0 || x.clusters[service] == nil {
+	x.routesTo("") // fills the index
+	if x.clusters[service] == nil {
 		return &ir.Cluster{}
 	}
 	return x.clusters[service]

@@ -1,14 +1,11 @@
 package access
 
 import (
-	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/listutil"
-	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/strength"
 )
@@ -46,8 +43,8 @@ func AreBlueAndGreen(old, now *snapshot.Snapshot, ports ...ServicePort) bool {
 	return len(members) == 1
 }
 
-// switchesColor reports whether each new backend of a rerouted widening is in the group of an old one, and gets the same paths.
-func (d *differ) switchesColor(w *Widening) bool {
+// keepsApplication reports whether each new backend of a rerouted widening can replace an old one, and gets the same paths.
+func (d *differ) keepsApplication(w *Widening) bool {
 	if w.Route != nil && !sameRewrite(w.Baseline, w.Route) {
 		return false
 	}
@@ -55,24 +52,25 @@ func (d *differ) switchesColor(w *Widening) bool {
 	was := conn.base.clusters(w.Baseline)
 	return listutil.Every(conn.next.clusters(w.Route), func(now ir.WeightedCluster) bool {
 		backends := conn.next.backends([]ir.WeightedCluster{now})
-		if slices.ContainsFunc(was, func(old ir.WeightedCluster) bool { return d.isOtherColor(old.Cluster, now.Cluster) }) {
+		if slices.ContainsFunc(was, func(old ir.WeightedCluster) bool { return d.canReplace(old.Cluster, now.Cluster) }) {
 			backends = backends[1:] // A standby is compared like any other backend.
 		}
 		return listutil.Subset(backends, conn.base.backends(was))
 	})
 }
 
-// isOtherColor compares a cluster of the baseline with one of the next program.
-func (d *differ) isOtherColor(was, now string) bool {
+// canReplace reports whether a cluster of the next program is in the group of one of the baseline, or reaches only its places.
+func (d *differ) canReplace(was, now string) bool {
 	old, current := d.causes.old, d.causes.now
 	// The programs of the comparison have the targets of ExternalName Services in place of those Services.
 	from, _ := side{program: old.Program}.cluster(was).SplitStandby()
 	to, _ := side{program: current.Program}.cluster(now).SplitStandby()
-	if from.Service == to.Service || strength.OfUpstream(to.TLS) < strength.OfUpstream(from.TLS) {
+	if strength.OfUpstream(to.TLS) < strength.OfUpstream(from.TLS) {
 		return false
 	}
 	ports := []ServicePort{{from.Namespace, from.Service, servicePort(from)}, {to.Namespace, to.Service, servicePort(to)}}
-	if !AreBlueAndGreen(old.Admitted, current.Admitted, ports...) {
+	isOtherColor := from.Service != to.Service && AreBlueAndGreen(old.Admitted, current.Admitted, ports...)
+	if !isOtherColor && !d.destinations.keepsPlaces(from, to) {
 		return false
 	}
 	return d.comparer.LosesServiceGuard == nil || !d.comparer.LosesServiceGuard(from, to)
@@ -90,7 +88,7 @@ func (d *differ) groupChanges() (changes []Change) {
 		switch {
 		case groupOf(o) != groupOf(old.Admitted.Get(snapshot.KindService, o.Namespace, o.Name)):
 			effect = "joins the group " + strconv.Quote(groupOf(o))
-		case !listutil.Subset(destinationsOf(o, now), destinationsOf(o, old)):
+		case d.destinations.anyPortGainsPlace(o):
 			effect = "leads elsewhere, and is in the group " + strconv.Quote(groupOf(o))
 		default:
 			continue
@@ -101,25 +99,18 @@ func (d *differ) groupChanges() (changes []Change) {
 	return changes
 }
 
-// destinationsOf lists where the ports of a Service lead in one revision.
-func destinationsOf(service *snapshot.Object, r *translators.Result) []string {
-	c := followAliases(&ir.Cluster{Namespace: service.Namespace, Service: service.Name}, r.Admitted)
-	o, spec := serviceOf(c, r.Admitted)
-	found := map[string]bool{c.Host: true}
-	for _, p := range spec.Ports {
-		port := strconv.Itoa(int(p.Port))
-		found[port+" to "+describePods(o, spec, port)] = true
+// anyPortGainsPlace reports whether a Service has a further port, or one that reaches a further place.
+func (d *destinations) anyPortGainsPlace(service *snapshot.Object) bool {
+	c := &ir.Cluster{Namespace: service.Namespace, Service: service.Name}
+	from, _ := followAliases(c, d.old.objects)
+	to, _ := followAliases(c, d.now.objects)
+	_, oldSpec := serviceOf(from, d.old.objects)
+	_, spec := serviceOf(to, d.now.objects)
+	if len(spec.Ports) == 0 { // such as an alias for a host outside the cluster
+		return d.gainsPlace(c)
 	}
-	if o != nil && !spec.HasSelector {
-		for slice := range r.Admitted.EndpointSlices(o.Namespace, o.Name) {
-			endpoints, isValid := slice.Spec.(*snapshot.EndpointSlice)
-			if !isValid {
-				continue
-			}
-			for _, e := range endpoints.Endpoints {
-				found[fmt.Sprint(e.Addresses, endpoints.Ports)] = true
-			}
-		}
-	}
-	return slices.Collect(maps.Keys(found))
+	return slices.ContainsFunc(spec.Ports, func(p snapshot.ServicePort) bool {
+		c.Port = uint32(p.Port)
+		return findPort(oldSpec, servicePort(c)) == nil || d.gainsPlace(c)
+	})
 }

@@ -15,15 +15,19 @@ import (
 
 // mirrors returns the backends that get copies of the requests of a route, which may be nil.
 func (s side) mirrors(r *ir.Route) (services []string) {
-	if r == nil || r.Forward == nil {
-		return nil
-	}
-	for _, m := range r.Forward.Mirrors {
+	for _, m := range mirrorsOf(r) {
 		if m.Fraction == nil || m.Fraction.Numerator > 0 {
 			services = append(services, s.service(m.Cluster))
 		}
 	}
 	return services
+}
+
+func mirrorsOf(r *ir.Route) []ir.Mirror {
+	if !forwards(r) {
+		return nil
+	}
+	return r.Forward.Mirrors
 }
 
 // newMirrors returns the backends that get copies through the forwarding route now, and did not get the same requests through was.
@@ -101,7 +105,11 @@ func (d *differ) bypassByHost(w *Widening, index *backendIndex) (effect string, 
 	if !rewritesToOtherHost(w.Baseline, w.Route) {
 		return "", nil
 	}
-	for _, service := range w.site.conn.next.services(w.Route) {
+	var services []string
+	for _, own := range w.site.conn.next.services(w.Route) {
+		services = slices.Concat(services, []string{own}, d.paths.sharingPlaces(own, index))
+	}
+	for _, service := range services {
 		bypassed, isAlwaysGuarded := index.stricterRoute(w.served(), service)
 		if bypassed != nil && !isAlwaysGuarded {
 			bypassed = d.paths.pathOfStricterRoute(w, service, index)

@@ -14,6 +14,7 @@ import (
 	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -107,8 +108,8 @@ func (c causes) sourcesOf(o *snapshot.Object, written func() []snapshot.Change) 
 	return sources
 }
 
-// of returns the changed objects closest to the widening.
-func (c causes) of(w *Widening) []snapshot.Ref {
+// of returns the changed objects closest to the widening. services are the edited objects by which it reaches a further place.
+func (c causes) of(w *Widening, services []snapshot.Ref) []snapshot.Ref {
 	var guards []ir.Origin
 	for _, x := range w.Weakenings {
 		guards = append(guards, x.Origins...)
@@ -135,8 +136,11 @@ func (c causes) of(w *Widening) []snapshot.Ref {
 			}
 		}
 		if len(out) > 0 {
-			return out
+			break
 		}
+	}
+	if len(out)+len(services) > 0 {
+		return append(slices.DeleteFunc(out, listutil.Membership(services)), services...)
 	}
 	// Objects that others refer to, such as a TLSContext or a Secret, are the origin of no route.
 	const most = 10

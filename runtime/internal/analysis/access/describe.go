@@ -59,7 +59,7 @@ func (d *differ) describeRerouted(c *Change, w *Widening) bool {
 	switch {
 	case !hasNewBackend:
 		return d.describeRewrite(c, w, kept)
-	case d.switchesColor(w):
+	case d.keepsApplication(w):
 		return false
 	case w.Baseline.IsBuiltIn():
 		// GET /ambassador/v0/check_alive reached no user's backend before.
@@ -192,7 +192,9 @@ func (c *Change) setPath(w *Widening, p *backendPath) {
 		return
 	}
 	c.Message += "is guarded on " + names(p.guardedBy)
-	if p.alias != "" {
+	if p.sharesPlace {
+		c.Message += ", whose backend " + p.alias + " leads to the same Pods or addresses"
+	} else if p.alias != "" {
 		c.Message += ", if " + p.alias + " is the same backend"
 	}
 	c.weaken(p.lacking)

@@ -45,8 +45,9 @@
 //     policychanges.go, requestheaders.go and patches.go.
 //  3. Closing requests: closing.go and narrow.go. selector.go and area.go find requests to close without a second program.
 //  4. Reports: report.go, describe.go, newroutes.go and spellings.go. For backend paths: rewrite.go, backends.go and
-//     backendpaths.go. For other ways to a backend: bypasses.go and bluegreen.go. removed.go uses the comparison to find what
-//     answers the requests of a deleted route.
+//     backendpaths.go. For other ways to a backend: bypasses.go and bluegreen.go. For the Pods behind a Service: places.go,
+//     workloads.go, destinations.go and sharedplaces.go. removed.go uses the comparison to find what answers
+//     the requests of a deleted route.
 //  5. The solver, which knows nothing about guards: condition.go, solver.go and automaton.go.
 //
 // The other files hold indexes, caches and the text of reports.

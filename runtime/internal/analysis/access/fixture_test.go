@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/source/files"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/frontend/emissary"
@@ -65,8 +66,13 @@ func guard(kind, name, fields string) string {
 func compile(t *testing.T, manifests string) *translators.Result {
 	t.Helper()
 	s, err := files.Load([]string{"-"}, strings.NewReader(platform+manifests))
-	if err != nil || len(s.Findings()) > 0 {
-		t.Fatal(err, s.Findings())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, d := range s.Findings() {
+		if d.Severity != snapshot.Info { // A workload gets a note.
+			t.Fatal(d)
+		}
 	}
 	f := emissary.New(emissary.Options{Namespace: "app"})
 	return translators.New(translators.Options{FrontEnds: []translators.FrontEnd{f, ingress.New(f), gatewayapi.New(f, gatewayapi.Options{}), routepolicy.New(f)}}).Compile(s)
