@@ -159,6 +159,9 @@ type Revision struct {
 	definitions map[string][]*snapshot.Object
 }
 
+// DefaultNamespace returns the namespace of the objects that have none.
+func (r *Revision) DefaultNamespace() string { return r.defaultNamespace }
+
 // Reader returns the reader of files for the options.
 func (o Options) Reader() (*files.Reader, error) {
 	exclude, err := find.Excluder(o.Exclude)

@@ -85,6 +85,8 @@ type Comparer struct {
 	// LosesServiceGuard, if set, reports whether another gateway may guard the Service of a baseline cluster more strictly than that of
 	// a next one. A switch between them then counts, although both are in one blue-green group.
 	LosesServiceGuard func(from, to *ir.Cluster) bool
+	// DefaultNamespace is that of the workloads that have none. The reader gives one only to the kinds that Chancery knows.
+	DefaultNamespace string
 	// Routes, if set, also skips the virtual hosts whose routes are equal by content. The programs of two compilers share no pointers.
 	Routes *ir.RouteComparer
 	// Stop, if set, can end a comparison early. The result is then incomplete, so it must not decide about access.

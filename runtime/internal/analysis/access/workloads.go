@@ -79,9 +79,10 @@ type podLabel struct{ namespace, key, value string }
 
 // workloadIndex decodes the workloads of a namespace when that is first needed.
 type workloadIndex struct {
-	objects   *snapshot.Snapshot
-	undecoded map[string][]*snapshot.Object // by namespace
-	byLabel   map[podLabel][]*workload
+	objects          *snapshot.Snapshot
+	defaultNamespace string
+	undecoded        map[string][]*snapshot.Object // by namespace
+	byLabel          map[podLabel][]*workload
 }
 
 func (x *workloadIndex) selectedBy(namespace string, selector labels.Set) []*workload {
@@ -105,7 +106,7 @@ func (x *workloadIndex) decode(namespace string) {
 		x.byLabel = map[podLabel][]*workload{}
 		for _, kind := range WorkloadKinds {
 			for o := range x.objects.List(kind) {
-				own := cmp.Or(o.Namespace, "default") // Only the kinds that Chancery knows get that default.
+				own := cmp.Or(o.Namespace, x.defaultNamespace)
 				x.undecoded[own] = append(x.undecoded[own], o)
 			}
 		}
