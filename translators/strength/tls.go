@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/pem"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -43,7 +44,26 @@ func (c *Comparison) tlsWeakenings(was, now *ir.DownstreamTLS) (out []Weakening)
 	if !acceptsNoMore(now.Params.CipherSuites, was.Params.CipherSuites) {
 		out = append(out, Weakening{Guard: TLS, Detail: "more cipher suites are accepted", Replaced: true})
 	}
+	if c.Detailed && !reflect.DeepEqual(otherTLSSettings(*was), otherTLSSettings(*now)) {
+		out = append(out, Weakening{Guard: TLS, Detail: "the TLS settings are changed", Replaced: true})
+	}
 	return out
+}
+
+// otherTLSSettings clears the harmless fields, and those that tlsWeakenings compares separately.
+func otherTLSSettings(t ir.DownstreamTLS) ir.DownstreamTLS {
+	t.Certificates = nil
+	t.Params.MaxVersion = ""
+	t.Params.Curves = nil
+	t.Params.ALPN = nil
+
+	t.RequireClientCertificate = false
+	t.Validation = ""
+	t.AcceptUntrusted = false
+	t.VerifySAN = nil
+	t.Params.MinVersion = ""
+	t.Params.CipherSuites = nil
+	return t
 }
 
 func describeNewNames(was, now []string) string {
@@ -84,6 +104,8 @@ func (c *Comparison) TrustsFurtherServer(was, now *ir.UpstreamTLS) bool {
 	case OfUpstream(was) != verified:
 		return false
 	case OfUpstream(now) != verified || !acceptsNoMore(now.VerifySAN, was.VerifySAN):
+		return true
+	case was.SNI != now.SNI: // It can select another server behind the same address.
 		return true
 	case was.Validation == now.Validation:
 		return slices.Contains(c.NewCredentials, now.Validation)

@@ -179,6 +179,10 @@ func (c *Comparison) authServiceWeakening(old, current ir.Guards, was, now *ir.R
 	case !maps.Equal(old.AuthContext, current.AuthContext):
 		// The service may admit more users to GET /admin with the context "role: user" than with "role: admin".
 		return ofRoutes("the authentication service receives a different context").replaced()
+	case c.Detailed && !asksAuthServiceAlike(*old.Auth, *current.Auth):
+		return ofService("the authentication service receives other headers, or another part of the body").replaced()
+	case c.Detailed && c.losesServerTLS(old.Auth.Cluster, current.Auth.Cluster):
+		return ofService("the connection to the authentication service is no longer encrypted or verified").replaced()
 	case c.Detailed && !listutil.Subset(old.Auth.AnswerHeaders, current.Auth.AnswerHeaders):
 		lost := slices.DeleteFunc(slices.Clone(old.Auth.AnswerHeaders), listutil.Membership(current.Auth.AnswerHeaders))
 		return ofService("the authentication service no longer overwrites the client's request header " + strings.Join(lost, ", ")).replaced()
@@ -211,6 +215,15 @@ func (c *Comparison) rateLimitServiceWeakening(old, current ir.Guards, was, now 
 	case current.RateLimit == nil:
 		// For example, POST /login falls through to a Mapping without labels.
 		return &Weakening{Guard: RateLimit, Detail: "the route is no longer rate limited", Origins: slices.Concat(was.Origins, now.Origins)}
+	case !c.Detailed:
+		return nil
+	case !c.sameRateLimitService(*old.RateLimit, *current.RateLimit):
+		const detail = "a different rate limit service or domain decides"
+		return &Weakening{Guard: RateLimit, Detail: detail, Replaced: true, Origins: c.filterOrigins(ir.FilterRateLimit)}
+	case !listutil.Every(old.Descriptors, func(d ir.RateLimitDescriptor) bool { return ir.ContainsEqual(current.Descriptors, d) }):
+		// The service may have no limit for the new ones.
+		const detail = "the rate limit service receives other descriptors"
+		return &Weakening{Guard: RateLimit, Detail: detail, Replaced: true, Origins: slices.Concat(was.Policies, now.Policies, now.Origins)}
 	}
 	return nil
 }
