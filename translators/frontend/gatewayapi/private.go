@@ -25,8 +25,8 @@ var (
 	internalChoice = regexp.MustCompile(`(?i)[-/](type|scheme|loadbalancer-network|address-pool)=(internal|private|intranet|inner)$`)
 )
 
-// internalAnnotation returns the key of an annotation that asks for an internal load balancer, or "".
-func internalAnnotation[K, V ~string](annotations map[K]V) string {
+// InternalAnnotation returns the key of an annotation that asks for an internal load balancer, or "".
+func InternalAnnotation[K, V ~string](annotations map[K]V) string {
 	for _, k := range slices.Sorted(maps.Keys(annotations)) {
 		key, value := string(k), string(annotations[k])
 		isSwitchedOn := internalSwitch.MatchString(key) && !strings.EqualFold(value, "false")
@@ -41,7 +41,7 @@ func internalAnnotation[K, V ~string](annotations map[K]V) string {
 // askedPrivate returns the key of the annotation with which the Gateway asks for an internal load balancer, or "".
 func askedPrivate(gateway *snapshot.Object) string {
 	written := gateway.Spec.(*gw.GatewaySpec) // The spec of an adopted plan lacks the annotations.
-	return internalAnnotation(value(written.Infrastructure, gw.GatewayInfrastructure{}).Annotations)
+	return InternalAnnotation(value(written.Infrastructure, gw.GatewayInfrastructure{}).Annotations)
 }
 
 // keepPrivate gives such a Gateway its own Service, unless the main Service is internal too.
@@ -51,7 +51,7 @@ func (f *FrontEnd) keepPrivate(g *gatewayPlan, v *snapshot.View) {
 		return
 	}
 	main := v.Service(f.options.Namespace, g.services.Template)
-	if main == nil || internalAnnotation(main.Annotations) == "" {
+	if main == nil || InternalAnnotation(main.Annotations) == "" {
 		g.service = g.services.ownName(g.object)
 	}
 }
@@ -80,7 +80,7 @@ func (t *translation) rejectPublished(g *gatewayPlan, s *section) {
 func isPublicMainService(o *snapshot.Object) bool {
 	spec, ok := o.Spec.(*snapshot.Service)
 	isMain := ok && o.Labels["app.kubernetes.io/component"] == "ambassador-service"
-	return isMain && spec.Type == "LoadBalancer" && internalAnnotation(o.Annotations) == ""
+	return isMain && spec.Type == "LoadBalancer" && InternalAnnotation(o.Annotations) == ""
 }
 
 // chartPorts are the container ports that the chart's Service refers to by name.

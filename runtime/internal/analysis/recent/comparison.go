@@ -264,6 +264,7 @@ func (c *comparison) describe() (change Change, hasEffect bool) {
 		change.Drains.add(Item{Text: drain.Place()})
 	}
 	change.Guards = c.guards()
+	change.Guards.First = append(c.lostInternalBalancers(), change.Guards.First...)
 	change.PublicHosts = c.publicHosts()
 	affectsAccess := len(change.Guards.First)+len(change.PublicHosts.First) > 0
 	affectsTraffic := len(c.stopped)+len(c.started)+len(change.Drains.First)+len(change.LostHosts.First) > 0

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/frontend/gatewayapi"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -33,26 +34,36 @@ func (e Edit) Warnings(s *snapshot.Snapshot) (lines []string) {
 		case main == nil:
 		case e.Leaves, isServed && e.Want.Name != o.Name:
 			lines = append(lines, fmt.Sprintf("%s: deletes %s or its load balancer; undoing this may not restore the address", e.Gateway, o.Ref))
-		case isServed && dropsSourceRanges(o, main, e.Want):
-			lines = append(lines, fmt.Sprintf("%s: drops source ranges of %s, so other clients may reach the Gateway", e.Gateway, o.Ref))
+		case isServed:
+			lines = append(lines, e.lostRestrictions(o, main)...)
 		}
 	}
 	return lines
 }
 
-// dropsSourceRanges is false after an error, with which Reconcile leaves the Service as it is.
-func dropsSourceRanges(service, main *snapshot.Object, want *ir.GatewayService) bool {
+// lostRestrictions describes the restrictions that a Service loses. It returns none after an error, with which Reconcile leaves the
+// Service as it is.
+func (e Edit) lostRestrictions(service, main *snapshot.Object) (lines []string) {
 	var current, decoded corev1.Service
 	if json.Unmarshal(service.Raw, &current) != nil || json.Unmarshal(main.Raw, &decoded) != nil {
-		return false
+		return nil
 	}
-	next, poolKeys, err := poolTemplate(&decoded, want.Pool)
+	next, poolKeys, err := poolTemplate(&decoded, e.Want.Pool)
 	if err != nil || next.Spec.Type == corev1.ServiceTypeClusterIP {
-		return false
+		return nil
 	}
-	next.Annotations, err = new(Provisioner).annotations(next, &current, *want, poolKeys...)
+	next.Annotations, err = new(Provisioner).annotations(next, &current, *e.Want, poolKeys...)
+	if err != nil {
+		return nil
+	}
 	isDropped := func(cidr string) bool { return !slices.Contains(sourceRanges(next), cidr) }
-	return err == nil && slices.ContainsFunc(sourceRanges(&current), isDropped)
+	if slices.ContainsFunc(sourceRanges(&current), isDropped) {
+		lines = append(lines, fmt.Sprintf("%s: drops source ranges of %s, so other clients may reach the Gateway", e.Gateway, service.Ref))
+	}
+	if key := gatewayapi.InternalAnnotation(current.Annotations); key != "" && gatewayapi.InternalAnnotation(next.Annotations) == "" {
+		lines = append(lines, fmt.Sprintf("%s: no longer asks for an internal load balancer with %s, so it may get a public address", e.Gateway, key))
+	}
+	return lines
 }
 
 // sourceRanges prefers the field to the annotation, as Kubernetes does.

@@ -53,6 +53,38 @@ func TestEditThatCostsAServiceGetsAWarning(t *testing.T) {
 	}
 }
 
+func TestGatewayThatStopsAskingForAnInternalLoadBalancerGetsAWarning(t *testing.T) {
+	t.Parallel()
+	const internal = "networking.gke.io/load-balancer-type: Internal"
+	gateway := func(infrastructure string) string {
+		return `{apiVersion: gateway.networking.k8s.io/v1, kind: Gateway, metadata: {name: own, namespace: edge},
+		spec: {gatewayClassName: c, listeners: [{name: http, port: 80, protocol: HTTP}], infrastructure: {` + infrastructure + `}}}`
+	}
+	stored := gateway("annotations: {" + internal + "}")
+	for name, x := range map[string]struct {
+		ofMainService, edit string
+		isWarned            bool
+	}{
+		"removed":               {"", "", true},
+		"external":              {"", "annotations: {networking.gke.io/load-balancer-type: External}", true},
+		"further label":         {"", "labels: {team: a}, annotations: {" + internal + "}", false},
+		"internal main Service": {internal, "", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t)
+			c.reviewer = reviewerFor(&settings.Settings{AmbassadorID: "default", Namespace: "edge", UpdateStatus: true, GatewayServiceTemplate: "main"})
+			c.store(stored,
+				`{apiVersion: v1, kind: Service, spec: {type: LoadBalancer}, metadata: {name: main, namespace: edge, annotations: {`+x.ofMainService+`}}}`,
+				`{apiVersion: v1, kind: Service, spec: {type: LoadBalancer}, metadata: {name: gateway-edge-own-fa2f2b08e242, namespace: edge,
+				labels: {chancery.dev/service-template: main}, annotations: {chancery.dev/gateway: edge/own, `+internal+`}}}`)
+			allowed, text := c.review(gateway(x.edit), stored)
+			if !allowed || strings.Contains(text, "no longer asks for an internal load balancer") != x.isWarned {
+				t.Errorf("allowed is %t with %q; want a warning: %t", allowed, text, x.isWarned)
+			}
+		})
+	}
+}
+
 func TestServiceIsRejectedOnlyForANewViolationOfAPolicyThatNamesTheKind(t *testing.T) {
 	t.Parallel()
 	service := func(metadata, kind string, port int) string {
