@@ -120,10 +120,11 @@ func Settings() string {
 		"4. The key, such as `drain-time: 30s`, in `./"+settings.File+"` or in the file that `--config` or `CHANCERY_CONFIG` names.\n"+
 		"   Commands that run no gateway [ignore some keys of a file that you did not name](../guides/check.md#keep-the-options-in-a-file).\n"+
 		"   A setting of type `list` also accepts a YAML list there, such as `policies: [guardrails, labels]`.\n\n"+
-		"`chancery settings` prints each effective value and its source.")
+		"`chancery settings` prints each effective value and its source. "+
+		"In a pull request, the edit of a setting that decides access, rules or tenancy [needs an approval](../guides/review.md#chancerys-own-settings).")
 	for _, group := range settings.Groups() {
 		p.block("## %s", group.Title)
-		p.table("Setting", "Value", "Default", "Description", "Other variables")
+		p.table("Setting", "Value", "Default", "Description", "Other variables", "Decides")
 		for _, d := range group.Settings {
 			preset := code(d.Default)
 			if d.Name == "state-dir" { // The default depends on the machine.
@@ -133,7 +134,11 @@ func Settings() string {
 			for _, v := range d.Environment {
 				variables = append(variables, v.Name)
 			}
-			p.row(code(d.Name), d.Type(), preset, prose(d.Usage), code(variables...))
+			decides := string(d.Mark())
+			if d.Mark() == settings.Harmless {
+				decides = ""
+			}
+			p.row(code(d.Name), d.Type(), preset, prose(d.Usage), code(variables...), decides)
 		}
 	}
 	return p.String()

@@ -33,6 +33,8 @@ type Edit struct {
 	item string
 	// inManifest is set for a Helm value that is part of a manifest, or holds one.
 	inManifest bool
+	// inOwnVariable is set for the fields of an entry of env that isOwnVariable accepts.
+	inOwnVariable bool
 }
 
 // Edits returns the fields that differ between two versions of an object, one of which may be nil.
@@ -66,18 +68,19 @@ func (e Edit) leaves() (edits []Edit) {
 	oldList, _ := e.Old.([]any)
 	newList, _ := e.New.([]any)
 	e.inManifest = e.inManifest || isManifest(e.Old) || isManifest(e.New)
+	e.inOwnVariable = e.inOwnVariable || isOwnVariable(e.Old) || isOwnVariable(e.New)
 	if e.Old != nil && e.New != nil && reflect.TypeOf(e.Old) != reflect.TypeOf(e.New) {
 		return []Edit{e}
 	}
 	for _, key := range plain.SortedKeys(oldMap, newMap) {
-		inner := Edit{e.Kind, strings.TrimPrefix(e.Path+"."+key, "."), append(slices.Clip(e.Keys), key), oldMap[key], newMap[key], e.item, e.inManifest}
+		inner := Edit{e.Kind, strings.TrimPrefix(e.Path+"."+key, "."), append(slices.Clip(e.Keys), key), oldMap[key], newMap[key], e.item, e.inManifest, e.inOwnVariable}
 		edits = append(edits, inner.leaves()...)
 	}
 	if slices.ContainsFunc(slices.Concat(oldList, newList), isObject) {
 		// An inserted item must not make all later ones look edited.
 		oldList, newList = withoutCommonEnd(oldList, newList)
 		for i := range max(len(oldList), len(newList)) {
-			inner := Edit{e.Kind, fmt.Sprintf("%s[%d]", e.Path, i), e.Keys, itemAt(oldList, i), itemAt(newList, i), e.item, e.inManifest}
+			inner := Edit{e.Kind, fmt.Sprintf("%s[%d]", e.Path, i), e.Keys, itemAt(oldList, i), itemAt(newList, i), e.item, e.inManifest, e.inOwnVariable}
 			if inner.Old == nil || inner.New == nil {
 				inner.item = cmp.Or(e.item, inner.Path)
 			}

@@ -342,7 +342,7 @@ func (e Edit) isRouting() bool {
 	isRoutingKey := func(key string) bool {
 		return routingKey.MatchString(key) || exposingKey.MatchString(key) || IsProductAnnotation(key)
 	}
-	if controllerValue.MatchString(strings.Join(e.Keys, ".")) {
+	if controllerValue.MatchString(strings.Join(e.Keys, ".")) || e.isOwnSetting() {
 		return true
 	}
 	isExposingType := func(value any) bool { return value == "LoadBalancer" || value == "NodePort" }
@@ -351,7 +351,7 @@ func (e Edit) isRouting() bool {
 
 // isHarmlessValue is the one list of values that do not count while their chart is not rendered.
 func (e Edit) isHarmlessValue() bool {
-	if e.holdsManifest() {
+	if e.holdsManifest() || e.isOwnSetting() {
 		return false
 	}
 	if slices.ContainsFunc(e.Keys, networkPolicyKey.MatchString) || e.IsHarmless() {

@@ -39,7 +39,8 @@ var (
 			"so its source ranges, selector, target ports and endpoints count too. In Helm, the code covers keys for "+
 			"routes or allow lists in an unrendered values file, release, helmfile or template, and templates that may "+
 			"depend on unread values. It also covers the release of a gateway's controller even if its chart renders, as "+
-			"when Traefik's additionalArguments lose their authentication. Finally, it covers a route or guard that no environment "+
+			"when Traefik's additionalArguments lose their authentication. For Chancery itself, it covers the settings "+
+			"that decide access, rules or tenancy, and a Gateway that may get a public address. Finally, it covers a route or guard that no environment "+
 			"renders, and the unused copy of one that is defined twice.",
 		"Review the edit, and pass --allow-unchecked with its object or file.")
 	// Release is the code for a release that asks for a route.

@@ -1,0 +1,63 @@
+package command
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestReviewComparesTheSettingsOfChancerysPods(t *testing.T) {
+	const file = "base/install.yaml"
+	const tenancy = "{name: CHANCERY_TENANCY, value: strict}"
+	pods := yamlObject("apps/v1", "Deployment", "name: gateway, namespace: edge", `spec:
+  replicas: 2
+  template:
+    spec:
+      containers:
+      - name: main
+        image: registry.test/chancery:1
+        args: [entrypoint, --policies=/policies, --shutdown-delay=30s]
+        envFrom: [{configMapRef: {name: settings-a}}]
+        env:
+        - {name: CHANCERY_LOG_LEVEL, value: info}
+        - `+tenancy)
+	text := pods + yamlObject("v1", "ConfigMap", "name: settings-a, namespace: edge", "data: {CHANCERY_MODULE_KEYS: /keys, CHANCERY_ZONE: a}")
+	replaced := func(name string, exit int, pairs ...string) reviewCase {
+		return reviewCase{name: name, base: fileTexts{file: text}, change: fileTexts{file: strings.NewReplacer(pairs...).Replace(text)}, exit: exit}
+	}
+	runReviews(t, reviewedShop, []reviewCase{
+		editOfFile("variable", file, text, "strict", "warn", exitUsage, "base/install.yaml:16: ", "the setting tenancy changes; it decides Chancery's tenancy"),
+		editOfFile("removed flag", file, text, "--policies=/policies, ", "", exitUsage, "the setting policies is removed: /policies"),
+		editOfFile("flag that overrides", file, text, "entrypoint", "entrypoint, --tenancy, warn", exitUsage, "the setting tenancy"),
+		editOfFile("published page", file, text, "entrypoint", "entrypoint, --publish-diagnostics", exitUsage, "from false to true"),
+		editOfFile("Emissary's variable", file, text, "CHANCERY_LOG_LEVEL", "AMBASSADOR_LABEL_SELECTOR", exitUsage, "label-selector"),
+		editOfFile("ConfigMap", file, text, "/keys", "/other", exitUsage, "the setting module-keys"),
+		editOfFile("unread source", file, text, "{configMapRef: {name: settings-a}}", "{configMapRef: {name: settings-a}}, {secretRef: {name: a}}", exitUsage, "envFrom"),
+		replaced("renamed and loosened", exitUsage, "name: gateway", "name: next", "strict", "warn"),
+		replaced("renamed", exitOK, "name: gateway", "name: next", "settings-a", "settings-b"),
+		replaced("harmless settings", exitOK, "chancery:1", "chancery:2", "replicas: 2", "replicas: 3", "info", "debug", "30s", "40s", "ZONE: a", "ZONE: b"),
+		replaced("variable becomes a flag", exitOK, "- "+tenancy, "", "entrypoint", "entrypoint, --tenancy=strict"),
+		replaced("written default", exitOK, "entrypoint", "entrypoint, --publish-diagnostics=false"),
+		editOfFile("another program", file, strings.NewReplacer("chancery", "app", "CHANCERY", "APP").Replace(text), "/policies", "/other", exitOK),
+	})
+}
+
+func TestReviewComparesTheValuesOfChancerysUnrenderedChart(t *testing.T) {
+	const file = "base/release.yaml"
+	release := yamlObject("source.toolkit.fluxcd.io/v1", "HelmRepository", "name: charts, namespace: edge", "spec: {url: 'https://127.0.0.1:1'}") +
+		yamlObject("helm.toolkit.fluxcd.io/v2", "HelmRelease", "name: chancery, namespace: edge",
+			"spec: {chart: {spec: {chart: chancery, sourceRef: {kind: HelmRepository, name: charts}}}, values: {replicaCount: 2, tenancy: strict, "+
+				"env: {CHANCERY_POLICIES: /policies, CHANCERY_LOG_LEVEL: info}, envRaw: [{name: CHANCERY_MODULE_KEYS, value: /keys}]}}")
+	for _, flags := range []string{"--follow=false", "--follow --helm none"} {
+		cases := []reviewCase{
+			editOfFile("value", file, release, "tenancy: strict, ", "", exitUsage, "HelmRelease/edge/chancery"),
+			editOfFile("env", file, release, "CHANCERY_POLICIES: /policies, ", "", exitUsage),
+			editOfFile("envRaw", file, release, "/keys", "/other", exitUsage),
+			editOfFile("replicas", file, release, "Count: 2", "Count: 3", exitOK),
+			editOfFile("log level", file, release, "info", "debug", exitOK),
+		}
+		for i := range cases {
+			cases[i].args = "base " + flags
+		}
+		t.Run(flags, func(t *testing.T) { runReviews(t, reviewedShop, cases) })
+	}
+}
