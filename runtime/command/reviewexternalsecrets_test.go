@@ -1,0 +1,29 @@
+package command
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestReviewComparesTheExternalSecretOfAGuard(t *testing.T) {
+	const file = "base/login.yaml"
+	const spec = "refreshInterval: 1h, secretStoreRef: {name: vault}, target: {name: users}, data: [{secretKey: htpasswd, remoteRef: {key: staff}}]"
+	guard := yamlObject("chancery.dev/v1alpha1", "RoutePolicy", "name: login",
+		"spec: {targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: shop}], basicAuth: {secretRef: {name: users}}}")
+	external := func(metadata string) string {
+		return yamlObject("external-secrets.io/v1", "ExternalSecret", metadata, "spec: {"+spec+"}")
+	}
+	own := external("name: a")
+	forCluster := yamlObject("external-secrets.io/v1", "ClusterExternalSecret", "name: a", "spec: {externalSecretSpec: {"+spec+"}}")
+	const edited = "the ExternalSecret for Secret/default/users, which may allow other clients"
+	runReviews(t, reviewedShop, []reviewCase{
+		editOfFile("key", file, own+guard, "staff", "guests", exitUsage, edited),
+		editOfFile("store", file, own+guard, "vault", "other", exitUsage, edited),
+		editOfFile("template", file, own+guard, "{name: users}", "{name: users, template: {data: {htpasswd: a}}}", exitUsage, edited),
+		editOfFile("for the cluster", file, forCluster+guard, "staff", "guests", exitUsage, edited),
+		editOfFile("interval", file, own+guard, "1h", "2h", exitOK),
+		editOfFile("label of the Secret", file, own+guard, "{name: users}", "{name: users, template: {metadata: {labels: {a: b}}}}", exitOK),
+		editOfFile("Secret of no guard", file, strings.Replace(external("name: b"), "users", "db", 1)+own+guard, "staff", "guests", exitOK),
+		editOfFile("other namespace", file, external("name: a, namespace: wiki")+own+guard, "staff", "guests", exitOK),
+	})
+}
