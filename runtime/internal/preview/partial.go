@@ -37,17 +37,17 @@ const (
 
 var specField = regexp.MustCompile(`^spec\.\w+`)
 
-// compilePartialRoutes sets the compared result of each side.
+// compilePartialRoutes sets the compared result of each side. It also applies the ages of tied objects.
 func (c *Comparison) compilePartialRoutes() error {
 	parents, err := c.assumeParents()
-	if err != nil || len(c.partial) == 0 {
+	if err != nil || len(c.partial)+len(c.ages) == 0 {
 		return err
 	}
 	// One error can hide or cause another, as an omitted jwt does for the authorization that reads its claims. The loop ends, because
 	// each round omits a further part.
-	for again := c.omitFailedParts() || len(parents) > 0; again; again = c.omitFailedParts() {
+	for again := c.omitFailedParts() || len(parents)+len(c.ages) > 0; again; again = c.omitFailedParts() {
 		for _, s := range c.sides() {
-			if err := s.compileWith(c.reduced(s).Derive(parents, nil, s.Snapshot.Findings())); err != nil {
+			if err := s.compileWith(c.withAges(c.reduced(s).Derive(parents, nil, s.Snapshot.Findings()))); err != nil {
 				return err
 			}
 		}
