@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
@@ -117,11 +118,23 @@ func (f fleetShape) measure(s *server, pods ...pod) map[string][]podCost {
 	s.await(f.hosts-1, 0)
 	time.Sleep(15 * time.Second) // for the work that follows the first configuration
 	idle := editAndScrape(s, pods)
-	for host := range f.hosts {
-		s.await(host, 0)
-		s.client.CloseIdleConnections()
-	}
+	s.requestEachHost(f.hosts)
 	return map[string][]podCost{"idle": idle, "busy": editAndScrape(s, pods)}
+}
+
+// requestEachHost leaves no client connection open, because those would count as the pod's memory.
+func (s *server) requestEachHost(hosts int) {
+	const clients = 32
+	var running sync.WaitGroup
+	for first := range clients {
+		running.Go(func() {
+			for host := first; host < hosts; host += clients {
+				s.await(host, 0)
+				s.client.CloseIdleConnections()
+			}
+		})
+	}
+	running.Wait()
 }
 
 // editAndScrape edits a route each second, and scrapes each pod every five seconds. A slow machine stretches that, so the CPU time

@@ -114,7 +114,8 @@ func TestNothingReadsAnOmittedStatistic(t *testing.T) {
 		}
 		return nil
 	}
-	for _, dir := range []string{"docs/guides", "docs/reference", "runtime/deploy/chart/monitoring", "runtime/internal/proxy", "runtime/internal/server"} {
+	const readers = "docs/guides docs/reference runtime/deploy/chart/monitoring runtime/internal/proxy runtime/internal/server"
+	for dir := range strings.FieldsSeq(readers) {
 		if err := fs.WalkDir(os.DirFS("../.."), dir, search); err != nil {
 			t.Fatal(err)
 		}
