@@ -170,13 +170,14 @@ func guardSetups(t *testing.T) map[string]guardSetup {
 	hosted := mapping + host("") + trusting("trust", "ca") + trusting("trustx", "cax")
 	limits := emissary("RateLimitService", "service: auth, protocol_version: v3, failure_mode_deny: true")
 	const (
-		office    = "[192.0.2.0/24]"
-		ca        = "caSecretRef: {name: keys}"
-		claims    = "requiredClaims: [{name: role, values: [admin]}], claimsToHeaders: [{claim: sub, header: x-user}]"
-		sources   = "from: [{header: x-key, prefix: Key}, {query: key}, {cookie: key}]"
-		provider  = "issuer: 'https://id.test/a', audiences: [a]"
-		login     = "clientId: a, clientSecretRef: {name: keys}, authorizationUrl: 'https://id.test/a', "
-		rule      = "[{addresses: " + office + ", claims: [{name: a, values: [b], suffixes: ['@c']}], headers: [{name: x-user, values: [b], suffixes: ['@c']}]}]"
+		office   = "[192.0.2.0/24]"
+		ca       = "caSecretRef: {name: keys}"
+		claims   = "requiredClaims: [{name: role, values: [admin]}], claimsToHeaders: [{claim: sub, header: x-user}]"
+		sources  = "from: [{header: x-key, prefix: Key}, {query: key}, {cookie: key}]"
+		provider = "issuer: 'https://id.test/a', audiences: [a]"
+		login    = "clientId: a, clientSecretRef: {name: keys}, authorizationUrl: 'https://id.test/a', "
+		rule     = "[{addresses: " + office + ", claims: [{name: a, values: [b], suffixes: ['@c']}], " +
+			"headers: [{name: x-user, values: [b], suffixes: ['@c']}]}]"
 		callsX    = "externalAuth: {http: {url: 'http://x/check'}}"
 		clientTLS = "ca_secret: ca, crl_secret: revoked, cert_required: true, min_tls_version: v1.3, cipher_suites: [ECDHE-ECDSA-AES128-GCM-SHA256]"
 		caRefs    = "caCertificateRefs: [{group: '', kind: ConfigMap, name: ca}]"
@@ -208,9 +209,11 @@ func guardSetups(t *testing.T) map[string]guardSetup {
 		"deny":            {site + policyOn("Gateway", "edge", jwt), policy("authorization: {deny: " + rule + "}")},
 		"local limit":     guard("localRateLimit: {requests: 5, unit: Hour, burst: 7, perClientAddress: false, perTarget: true, skipFrom: " + office + "}"),
 		"limit by header": guard("localRateLimit: {requests: 5, unit: Hour, perHeader: x-a}"),
-		"global limit":    {site + limits, policy("globalRateLimit: {descriptors: [{entries: [{key: a, value: b}, {key: c, header: x-c}, {clientAddress: true}]}]}")},
-		"optional guard":  {site, policyOn("Gateway", "edge", "ipAllow: "+office+", optionalGuards: [ipAllow]")},
-		"skipped guard":   {site + policyOn("Gateway", "edge", "ipAllow: "+office+", optionalGuards: [ipAllow]"), policy("skipGuards: [ipAllow], ipDeny: " + office)},
+		"global limit": {site + limits,
+			policy("globalRateLimit: {descriptors: [{entries: [{key: a, value: b}, {key: c, header: x-c}, {clientAddress: true}]}]}")},
+		"optional guard": {site, policyOn("Gateway", "edge", "ipAllow: "+office+", optionalGuards: [ipAllow]")},
+		"skipped guard": {site + policyOn("Gateway", "edge", "ipAllow: "+office+", optionalGuards: [ipAllow]"),
+			policy("skipGuards: [ipAllow], ipDeny: " + office)},
 
 		"filter": filter("protocol: HTTP, backendRef: {group: '', kind: Service, namespace: default, name: auth, port: 80}, " +
 			"http: {path: /staff, allowedHeaders: [x-a], allowedResponseHeaders: [x-user]}, forwardBody: {maxSize: 1024}"),
@@ -224,9 +227,11 @@ func guardSetups(t *testing.T) map[string]guardSetup {
 		"gRPC AuthService": {hosted, emissary("AuthService", "auth_service: auth, proto: grpc, protocol_version: v3, allow_request_body: true")},
 		"RateLimitService": {hosted, emissary("RateLimitService", "ambassador_id: [default], service: auth, protocol_version: v3, domain: a, "+
 			"failure_mode_deny: true, tls: trust")},
-		"Host's CA":      {mapping, host("tls: {" + clientTLS + "}")},
-		"Host's context": {mapping + namedObject(emissaryV3, "TLSContext", "clients", "hosts: [a.test], secret: cert, "+clientTLS), host("tlsContext: {name: clients}")},
-		"TLSContext":     {mapping + host("tlsContext: {name: a}"), emissary("TLSContext", "ambassador_id: [default], hosts: [a.test], secret: cert, "+clientTLS)},
+		"Host's CA": {mapping, host("tls: {" + clientTLS + "}")},
+		"Host's context": {mapping + namedObject(emissaryV3, "TLSContext", "clients", "hosts: [a.test], secret: cert, "+clientTLS),
+			host("tlsContext: {name: clients}")},
+		"TLSContext": {mapping + host("tlsContext: {name: a}"),
+			emissary("TLSContext", "ambassador_id: [default], hosts: [a.test], secret: cert, "+clientTLS)},
 
 		"Host's CA file": {mapping, host("tls: {cacert_chain_file: /etc/ca.pem, cert_required: true}")},
 		"server's context": {mapping + host("") + emissary("AuthService", "auth_service: auth, tls: a"),
@@ -234,14 +239,18 @@ func guardSetups(t *testing.T) map[string]guardSetup {
 		"context's CA file": {mapping + host("tlsContext: {name: a}"),
 			emissary("TLSContext", "secret: cert, cacert_chain_file: /etc/ca.pem, cert_required: true")},
 
-		"passwords":   behind("basicAuth: {secretRef: {name: x}}", secretWith("x", "htpasswd", passwords)),
-		"API keys":    behind("apiKey: {secretRef: {name: x}}", secretWith("x", "api-keys", "ann:a-long-enough-key")),
-		"keys":        behind("jwt: {providers: [{"+provider+", jwksSecretRef: {name: x}}]}", secretWith("x", "jwks", publicKeys)),
-		"server's CA": behind("externalAuth: {http: {url: 'https://auth.test', caSecretRef: {name: x}}}", secretWith("x", "ca.crt", string(trustedCA))),
-		"clients' CA": {named + route("") + gateway("tls: {frontend: {default: {"+strings.Replace(clientCA, "name: ca,", "name: x,", 1)+"}}}, "), caConfigMap("x", trustedCA)},
-		"server":      behind(callsX, namedObject("v1", "Service", "x", "selector: {app: x, env: prod}, ports: [{name: web, port: 80, targetPort: 4180, protocol: TCP}]")),
-		"issuer":      behind("jwt: {providers: [{issuer: 'https://x.default.svc/a', audiences: [a]}]}", namedObject("v1", "Service", "x", "selector: {app: x}, ports: [{port: 443, targetPort: 8443}]")),
-		"alias":       behind(callsX, namedObject("v1", "Service", "x", "type: ExternalName, externalName: auth.test")),
+		"passwords": behind("basicAuth: {secretRef: {name: x}}", secretWith("x", "htpasswd", passwords)),
+		"API keys":  behind("apiKey: {secretRef: {name: x}}", secretWith("x", "api-keys", "ann:a-long-enough-key")),
+		"keys":      behind("jwt: {providers: [{"+provider+", jwksSecretRef: {name: x}}]}", secretWith("x", "jwks", publicKeys)),
+		"server's CA": behind("externalAuth: {http: {url: 'https://auth.test', caSecretRef: {name: x}}}",
+			secretWith("x", "ca.crt", string(trustedCA))),
+		"clients' CA": {named + route("") + gateway("tls: {frontend: {default: {"+strings.Replace(clientCA, "name: ca,", "name: x,", 1)+"}}}, "),
+			caConfigMap("x", trustedCA)},
+		"server": behind(callsX,
+			namedObject("v1", "Service", "x", "selector: {app: x, env: prod}, ports: [{name: web, port: 80, targetPort: 4180, protocol: TCP}]")),
+		"issuer": behind("jwt: {providers: [{issuer: 'https://x.default.svc/a', audiences: [a]}]}",
+			namedObject("v1", "Service", "x", "selector: {app: x}, ports: [{port: 443, targetPort: 8443}]")),
+		"alias": behind(callsX, namedObject("v1", "Service", "x", "type: ExternalName, externalName: auth.test")),
 		"limit server": {hosted + emissary("RateLimitService", "service: x, protocol_version: v3, domain: a, failure_mode_deny: true"),
 			namedObject("v1", "Service", "x", "selector: {app: x}, ports: [{port: 80, targetPort: 8081}]")},
 		"endpoints": {site + policy(callsX) + namedObject("v1", "Service", "x", "ports: [{name: web, port: 80}]"),

@@ -121,7 +121,8 @@ func Settings() string {
 		"   Commands that run no gateway [ignore some keys of a file that you did not name](../guides/check.md#keep-the-options-in-a-file).\n"+
 		"   A setting of type `list` also accepts a YAML list there, such as `policies: [guardrails, labels]`.\n\n"+
 		"`chancery settings` prints each effective value and its source. "+
-		"In a pull request, the edit of a setting that decides access, rules or tenancy [needs an approval](../guides/review.md#chancerys-own-settings).")
+		"In a pull request, the edit of a setting that decides access, rules or tenancy "+
+		"[needs an approval](../guides/review.md#chancerys-own-settings).")
 	for _, group := range settings.Groups() {
 		p.block("## %s", group.Title)
 		p.table("Setting", "Value", "Default", "Description", "Other variables", "Decides")
