@@ -16,7 +16,7 @@ import (
 // editedObjects records the objects of the audit record's changes.
 type editedObjects []string
 
-func (e *editedObjects) RecordResult(*translators.Result) {}
+func (e *editedObjects) RecordResult(*translators.Result, map[string]string) {}
 func (e *editedObjects) RecordEdit(edit recent.Edit)      { *e = append(*e, edit.Ref.String()) }
 
 func TestGatewayThatStopsAskingForAnInternalLoadBalancerIsAChange(t *testing.T) {
