@@ -92,7 +92,7 @@ func TestRoutesNameNoHostThatTheirTenantHasExcepted(t *testing.T) {
 }
 
 // exampleOf finds the request in a warning.
-var exampleOf = regexp.MustCompile(`(GET|POST) (https?://\S+) \(port (\d+)`)
+var exampleOf = regexp.MustCompile(`(GET|POST) (https?://\S+) \(port (\d+)(, SNI "([^"]*)")?`)
 
 // actionOn returns the routes that a request reaches, without their matches.
 func actionOn(t *testing.T, r *translators.Result, example []string) (routes []ir.Route) {
@@ -102,6 +102,9 @@ func actionOn(t *testing.T, r *translators.Result, example []string) (routes []i
 	}
 	if _, err := fmt.Sscan(example[3], &request.Port); err != nil {
 		t.Fatal(err)
+	}
+	if hasOtherSNI := example[4] != ""; hasOtherSNI {
+		request.SNI = example[5]
 	}
 	for _, o := range simulator.Simulate(r.Program, request).Outcomes {
 		if o.Matched != nil {
@@ -130,7 +133,9 @@ func TestWarningsNameOnlyRequestsThatChange(t *testing.T) {
 			lines = slices.DeleteFunc(lines, func(line string) bool { return !aboutRequests.MatchString(line) })
 			removals, _ := access.Removed(before, after, 100, nil)
 			for _, removal := range removals {
-				lines = append(lines, removal.String())
+				if !removal.HasNoEffect {
+					lines = append(lines, removal.String())
+				}
 			}
 			for _, line := range lines {
 				if !strings.Contains(line, "://") || strings.Contains(line, ":authority") || strings.Contains(line, ":path") {

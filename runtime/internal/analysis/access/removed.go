@@ -31,6 +31,8 @@ type Removal struct {
 	Message string `json:"message"`
 	// Routes are those that have this match and answer, as on several hosts of one Ingress. They can repeat.
 	Routes []RouteID `json:"-"`
+	// HasNoEffect is set if another rule of the object does the same with the requests.
+	HasNoEffect bool `json:"-"`
 }
 
 // String describes the removal in one line.
@@ -71,6 +73,7 @@ func Removed(old, now *translators.Result, limit int, stop Stopper) (removals []
 			r.Match = matchtext.Describe(new(matchtext.HideValues(m)))
 		}
 		r.describeAnswer(&w)
+		r.HasNoEffect = actAlike(w.Route, w.Baseline)
 		key := [3]string{r.Object, original, r.Message}
 		if _, isListed := positions[key]; !isListed {
 			positions[key] = len(removals)
@@ -78,11 +81,26 @@ func Removed(old, now *translators.Result, limit int, stop Stopper) (removals []
 		}
 		listed := &removals[positions[key]]
 		listed.Routes = append(listed.Routes, route)
+		listed.HasNoEffect = listed.HasNoEffect && r.HasNoEffect
 	}
 	slices.SortStableFunc(removals, func(a, b Removal) int {
 		return cmp.Or(min(len(b.Backends), 1)-min(len(a.Backends), 1), strings.Compare(a.Object, b.Object), strings.Compare(a.Match, b.Match))
 	})
 	return removals, c.removal.more || c.solver.exhausted()
+}
+
+// actAlike reports whether two routes, which may be nil, differ only in the requests that they match. A rewrite depends on the match.
+func actAlike(a, b *ir.Route) bool {
+	if a == nil || b == nil || a.Match.Fraction != nil || b.Match.Fraction != nil {
+		return false
+	}
+	other := *b
+	other.Name = a.Name
+	other.Rule = a.Rule
+	other.Match = a.Match
+	other.RuleMatch = a.RuleMatch
+	hasRewrite := a.Forward == nil || a.Forward.PrefixRewrite != nil || a.Forward.RegexRewrite != nil
+	return !hasRewrite && new(ir.RouteComparer).Equal(a, &other)
 }
 
 // withoutValues hides the query and the header values of an example request, because they repeat those of the match.

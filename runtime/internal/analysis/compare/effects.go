@@ -2,9 +2,9 @@ package compare
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
@@ -74,62 +74,6 @@ func Of(a, b *ir.Program, about snapshot.Ref) *Effects {
 	return &e.out
 }
 
-// effectKind is a kind of effect, with the words of its sentence: "VERB subject CONNECTIVE other objects".
-type effectKind struct{ verb, connective string }
-
-var (
-	takesHost   = effectKind{"takes over host", "from"}
-	losesHost   = effectKind{"loses host", "to"}
-	drainsAll   = effectKind{"drains listener", "because"}
-	drainsChain = effectKind{"drains connections of", "because"}
-	takes       = effectKind{"takes over", "from"}
-	shadows     = effectKind{"shadows", "of"}
-	loses       = effectKind{"loses", "to an earlier route:"}
-	shares      = effectKind{"shares", "with"}
-	changes     = effectKind{"changes", "of"}
-	configures  = effectKind{"changes the settings for", "of"}
-
-	// kindsBySeverity lists the most severe kind first.
-	kindsBySeverity = []effectKind{takesHost, losesHost, drainsAll, drainsChain, takes, shadows, loses, shares, changes, configures}
-)
-
-// group collects the effects of one kind, so that a change of a thousand routes results in one sentence. subjects are the
-// hosts, listeners or matches. others are the other objects involved, or the reasons for a drain.
-type group struct {
-	subjects, others orderedSet
-	// example is a request for the first subject, if that is a match.
-	example string
-}
-
-// orderedSet is a set of strings in the order of insertion.
-type orderedSet struct {
-	all  []string
-	seen map[string]bool
-}
-
-func (l *orderedSet) add(text string) {
-	if l.seen == nil {
-		l.seen = map[string]bool{}
-	}
-	if !l.seen[text] {
-		l.seen[text], l.all = true, append(l.all, text)
-	}
-}
-
-// sentence names the first subject and the first few others, and counts the rest.
-func (g *group) sentence(kind effectKind) string {
-	subject := g.subjects.all[0]
-	if n := len(g.subjects.all); n > 1 {
-		subject = fmt.Sprintf("%s (and %d more)", subject, n-1)
-	}
-	const maxNamed = 3
-	text := kind.verb + " " + subject + " " + kind.connective + " " + g.others.abbreviate(maxNamed)
-	if g.example != "" {
-		text += "; for example, " + g.example
-	}
-	return text
-}
-
 // effectCollector is the state of one call to Of.
 type effectCollector struct {
 	routes ir.RouteComparer
@@ -143,6 +87,8 @@ type effectCollector struct {
 	// program is the new one, and config its route configuration that is being compared.
 	program *ir.Program
 	config  *ir.RouteConfig
+	// allHosts returns the virtual hosts of config by domain.
+	allHosts func() map[string]*ir.VirtualHost
 	// searches counts the searches for an example.
 	searches int
 }
@@ -228,6 +174,7 @@ func (e *effectCollector) compareRouteConfigs(a, b *ir.RouteConfig) {
 	}
 	a, b = cmp.Or(a, &ir.RouteConfig{}), cmp.Or(b, &ir.RouteConfig{})
 	e.config = b
+	e.allHosts = sync.OnceValue(func() map[string]*ir.VirtualHost { return byDomain(b, nil) })
 	changed := map[string]bool{}
 	for before, after := range ir.Changes(a.VirtualHosts, b.VirtualHosts) {
 		for _, v := range []*ir.VirtualHost{before, after} {
@@ -296,7 +243,7 @@ func (e *effectCollector) compareVirtualHosts(domain string, a, b *ir.VirtualHos
 		case isPaired:
 			e.out.Changed++
 			if isChanged {
-				e.compareRoute(domain, b, p.Old, p.Now)
+				e.compareRoute(domain, a, b, p.Old, p.Now)
 			}
 		case isKept[objectMatch{ownerOf(cmp.Or(p.Now, p.Old)), p.Match}]:
 			e.out.Changed++
@@ -429,12 +376,13 @@ func forOtherHost(r *ir.Route, v *ir.VirtualHost, domain string) bool {
 }
 
 // compareRoute records how the change of one match's route affects the other objects that defined it.
-func (e *effectCollector) compareRoute(domain string, v *ir.VirtualHost, before, after *ir.Route) {
+func (e *effectCollector) compareRoute(domain string, oldHost, host *ir.VirtualHost, before, after *ir.Route) {
 	others := e.otherObjects(before.Origins)
 	if len(others) == 0 || before.Own {
 		return
 	}
-	subject := requests{domain: domain, route: after, host: v}
+	subject := requests{domain: domain, route: after}
+	subject.earlierRoutes = func() []*ir.Route { return slices.Concat(routesBefore(before, oldHost), routesBefore(after, host)) }
 	if losers := slices.DeleteFunc(slices.Clone(others), func(o string) bool { return slices.Contains(e.otherObjects(after.Origins), o) }); len(losers) > 0 {
 		e.recordRequests(takes, subject, losers)
 		return

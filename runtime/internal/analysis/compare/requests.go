@@ -8,6 +8,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/hostnames"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -18,8 +19,8 @@ import (
 type requests struct {
 	domain string
 	route  *ir.Route
-	// host, if set, has the earlier routes that an example must not match.
-	host *ir.VirtualHost
+	// earlierRoutes, if set, returns a new list of the routes of both programs that an example must not match.
+	earlierRoutes func() []*ir.Route
 	// detail follows the match and the host name.
 	detail string
 }
@@ -30,13 +31,17 @@ const maxSearches = 20
 // recordRequests records an effect, unless the route gets no request on the domain.
 func (e *effectCollector) recordRequests(kind effectKind, r requests, others []string) {
 	names := hostnames.Served(&r.route.Match, []string{r.domain})
+	// The virtual host * can have a route for *.shop.test, whose requests go to the virtual host of that name.
+	names = slices.DeleteFunc(names, func(name string) bool {
+		return name != r.domain && hostname.Lookup(e.allHosts(), name) != hostname.Lookup(e.allHosts(), r.domain)
+	})
 	if len(names) == 0 {
 		return
 	}
 	if e.groups[kind.verb] == nil {
 		e.searches++
 		routes := []*ir.Route{r.route}
-		if e.searches <= maxSearches {
+		if e.searches <= maxSearches && r.earlierRoutes != nil {
 			routes = append(r.earlierRoutes(), r.route)
 		}
 		example := access.Example(e.program, e.config, r.domain, routes)
@@ -48,10 +53,10 @@ func (e *effectCollector) recordRequests(kind effectKind, r requests, others []s
 	e.record(kind, writtenMatch(r.route)+" on "+names[0]+r.detail, others...)
 }
 
-// earlierRoutes returns a new list. It is empty if the route is a result of onNames, which its virtual host does not have.
-func (r requests) earlierRoutes() []*ir.Route {
-	routes := routesOf(r.host)
-	return slices.Clone(routes[:max(0, slices.Index(routes, r.route))])
+// routesBefore returns no routes for a result of onNames, which its virtual host does not have.
+func routesBefore(r *ir.Route, v *ir.VirtualHost) []*ir.Route {
+	routes := routesOf(v)
+	return routes[:max(0, slices.Index(routes, r))]
 }
 
 // writtenMatch describes a route's match without its host, its generated conditions, and the values that can be credentials.

@@ -31,6 +31,9 @@ func describeRemoved(before, after *translators.Result, e Edit, out *Outcome, ad
 	}
 	var stopped, broken, rerouted []access.Removal
 	for _, r := range removals {
+		if r.HasNoEffect {
+			continue
+		}
 		out.Effects.CountRemoval(r)
 		switch {
 		case isAdopted[r.Object]:
