@@ -43,25 +43,33 @@ func serviceEdits() map[string]serviceEdit {
 	written := manual + endpointsOf("x", port, "10.0.0.1")
 	twin, viaTwin := selecting("twin", labels, "4180"), aliasOf("x", "twin.app.svc.cluster.local")
 	return map[string]serviceEdit{
-		"other selector":           {base, edited(service, "prod", "dev") + pods, selectorOfX},
-		"fewer labels":             {base, selecting("x", "app: x", "4180") + pods, selectorOfX},
-		"first selector":           {manual + pods, base, "edit: spec.selector of Service/app/x\n"},
-		"other port":               {base, selecting("x", labels, "8000") + pods, portOfX},
-		"other unnamed port":       {service + deployment("x", labels, unnamed), selecting("x", labels, "8000") + deployment("x", labels, unnamed), portOfX},
-		"name leaves the sidecar":  {base, selecting("x", labels, "http") + deployment("x", labels, movedName), portOfX},
-		"labels of unknown Pods":   {service, edited(service, "prod", "live"), selectorOfX},
-		"labels of further Pods":   {base, edited(base, "prod", "live") + deployment("z", "app: x, env: live", containers), selectorOfX},
+		"other selector":          {base, edited(service, "prod", "dev") + pods, selectorOfX},
+		"fewer labels":            {base, selecting("x", "app: x", "4180") + pods, selectorOfX},
+		"first selector":          {manual + pods, base, "edit: spec.selector of Service/app/x\n"},
+		"other port":              {base, selecting("x", labels, "8000") + pods, portOfX},
+		"other unnamed port":      {service + deployment("x", labels, unnamed), selecting("x", labels, "8000") + deployment("x", labels, unnamed), portOfX},
+		"name leaves the sidecar": {base, selecting("x", labels, "http") + deployment("x", labels, movedName), portOfX},
+		"labels of unknown Pods":  {service, edited(service, "prod", "live"), selectorOfX},
+		"labels of further Pods":  {base, edited(base, "prod", "live") + deployment("z", "app: x, env: live", containers), selectorOfX},
+		"labels of another Service's Pods": {base + selecting("z", "env: prod, app: z", "4180"),
+			selecting("x", "env: prod, tier: a", "4180") + deployment("x", "env: prod, tier: a", containers) + selecting("z", "env: prod, tier: a, app: z", "4180"),
+			"of Service/app/x\n"},
+		"number beside another sidecar": {selecting("x", labels, "http") + pods + deployment("z", labels, movedName),
+			selecting("x", labels, "8000") + pods + deployment("z", labels, movedName), portOfX},
+		"narrower selector for other Pods": {base + deployment("z", "app: z", containers),
+			selecting("x", labels+", tier: a", "4180") + pods + deployment("z", labels+", tier: a", containers), "of Service/app/x\n"},
 		"alias":                    {base, aliasOf("x", "a.test"), "of Service/app/x\n"},
 		"target of an alias":       {viaTwin + twin, viaTwin + edited(twin, "prod", "dev"), "edit: spec.selector.env of Service/app/twin\n"},
 		"further address":          {written, edited(written, "10.0.0.1", "10.0.0.1, 10.0.0.2"), "of EndpointSlice/app/x\n"},
 		"other port of an address": {written, edited(written, "port: 4180}", "port: 8000}"), "edit: ports[0].port of EndpointSlice/app/x\n"},
 
-		"label of the Service":   {base, edited(base, "namespace: app", "namespace: app, labels: {a: b}"), ""},
-		"further port":           {base, edited(service, "ports: [", "ports: [{name: metrics, port: 90}, ") + pods, ""},
-		"label renamed in both":  {base, edited(base, "app: x", "name: x"), ""},
-		"narrower selector":      {service, edited(service, "prod", "prod, tier: a"), ""},
-		"name of the port":       {base, selecting("x", labels, "http") + pods, ""},
-		"number changes in both": {base, edited(base, "4180", "4181"), ""},
+		"label of the Service":      {base, edited(base, "namespace: app", "namespace: app, labels: {a: b}"), ""},
+		"further port":              {base, edited(service, "ports: [", "ports: [{name: metrics, port: 90}, ") + pods, ""},
+		"label renamed in both":     {base, edited(base, "app: x", "name: x"), ""},
+		"label renamed with a twin": {base + twin, edited(base+twin, "app: x", "name: x"), ""},
+		"narrower selector":         {service, edited(service, "prod", "prod, tier: a"), ""},
+		"name of the port":          {base, selecting("x", labels, "http") + pods, ""},
+		"number changes in both":    {base, edited(base, "4180", "4181"), ""},
 		"only port changes in both": {edited(base, "name: http, containerPort", "containerPort"),
 			edited(base, "name: http, containerPort", "containerPort", "4180", "4181"), ""},
 		"renamed Deployment":         {base, selecting("x", labels, "http") + deployment("z", labels, containers), ""},
@@ -108,9 +116,13 @@ func TestDiffComparesTheMoveOfARouteByPlaces(t *testing.T) {
 	t.Parallel()
 	services := selecting("x", "app: x", "80") + selecting("twin", "app: x", "80") + selecting("debug", "app: x", "90")
 	from := httpRoute("site", "/", "x", "")
+	const port = "{name: main, ports: [{name: http, containerPort: 80}]}"
+	byName := selecting("x", "tier: a", "http") + deployment("x", "tier: a", port) +
+		selecting("admin", "tier: a, app: admin", "80") + deployment("admin", "tier: a, app: admin", strings.Replace(port, "http", "admin", 1))
 	checkDiffs(t, false, map[string]diffCase{
-		"same place": {services, from, httpRoute("site", "/", "twin", ""), false, ""},
-		"other port": {services, from, httpRoute("site", "/", "debug", ""), true, "the new backend may serve more"},
+		"Pods without the port's name": {byName, from, httpRoute("site", "/", "admin", ""), true, "the new backend may serve more"},
+		"same place":                   {services, from, httpRoute("site", "/", "twin", ""), false, ""},
+		"other port":                   {services, from, httpRoute("site", "/", "debug", ""), true, "the new backend may serve more"},
 	})
 }
 
@@ -134,9 +146,11 @@ func TestBackendsThatShareAPlaceAreOneBackend(t *testing.T) {
 		"other labels":      {common + pods + selecting("x", "tier: a", "http"), "", tools, true, shared},
 		"same address": {httpRoute("site", "/", "web", "") + officeRoute("admin", "b.test/", "admin") + manual("admin") + manual("x"),
 			"", tools, true, shared},
-		"retargeted":     {common + tools, selecting("x", "app: x", "8000"), twin, true, shared},
-		"mirror":         {common + twin, mirror(""), mirror("{type: RequestMirror, requestMirror: {backendRef: {name: x, port: 80}}}"), true, "copy"},
-		"other port":     {common + pods + selecting("x", "app: admin", "9443"), "", tools, false, "new route: "},
+		"retargeted": {common + tools, selecting("x", "app: x", "8000"), twin, true, shared},
+		"mirror":     {common + twin, mirror(""), mirror("{type: RequestMirror, requestMirror: {backendRef: {name: x, port: 80}}}"), true, "copy"},
+		"other port": {common + pods + selecting("x", "app: admin", "9443"), "", tools, false, "new route: "},
+		"Pods without the port's name": {common + pods + selecting("x", "app: admin", "web") +
+			deployment("z", "app: admin", "{name: main, ports: [{name: web, containerPort: 9000}]}"), "", tools, false, "new route: "},
 		"other Pods":     {common + pods + selecting("x", "app: blog", "8000"), "", tools, false, "new route: "},
 		"reached before": {admin + twin + httpRoute("site", "/", "x", ""), "", tools, false, ""},
 	})

@@ -29,7 +29,10 @@ type workload struct {
 // containerPort is a port that a container declares. If it has no name, and is not the container's only port, name is the number.
 type containerPort struct{ container, name, number string }
 
-func decodeWorkload(o *snapshot.Object) (*workload, error) {
+func decodeWorkload(o *snapshot.Object) *workload {
+	if o.GroupKind() == snapshot.KindService {
+		return &workload{ref: o.Ref, labels: selectorOf(o)}
+	}
 	var doc struct {
 		Spec struct {
 			Template struct {
@@ -47,9 +50,8 @@ func decodeWorkload(o *snapshot.Object) (*workload, error) {
 			}
 		}
 	}
-	if err := json.Unmarshal(o.Raw, &doc); err != nil {
-		return nil, err
-	}
+	// The decoder skips a value of the wrong type, such as a variable that is not substituted, and reads the other fields.
+	_ = json.Unmarshal(o.Raw, &doc)
 	template := doc.Spec.Template
 	w := &workload{ref: o.Ref, labels: template.Metadata.Labels}
 	for _, container := range slices.Concat(template.Spec.Containers, template.Spec.InitContainers) {
@@ -61,7 +63,7 @@ func decodeWorkload(o *snapshot.Object) (*workload, error) {
 			w.ports = append(w.ports, port)
 		}
 	}
-	return w, nil
+	return w
 }
 
 // findPort returns the zero value if no container declares the name or number.
@@ -80,6 +82,7 @@ type podLabel struct{ namespace, key, value string }
 // workloadIndex decodes the workloads of a namespace when that is first needed.
 type workloadIndex struct {
 	objects          *snapshot.Snapshot
+	kinds            []snapshot.GroupKind
 	defaultNamespace string
 	undecoded        map[string][]*snapshot.Object // by namespace
 	byLabel          map[podLabel][]*workload
@@ -104,7 +107,7 @@ func (x *workloadIndex) decode(namespace string) {
 	if x.undecoded == nil {
 		x.undecoded = map[string][]*snapshot.Object{}
 		x.byLabel = map[podLabel][]*workload{}
-		for _, kind := range WorkloadKinds {
+		for _, kind := range x.kinds {
 			for o := range x.objects.List(kind) {
 				own := cmp.Or(o.Namespace, x.defaultNamespace)
 				x.undecoded[own] = append(x.undecoded[own], o)
@@ -112,10 +115,7 @@ func (x *workloadIndex) decode(namespace string) {
 		}
 	}
 	for _, o := range x.undecoded[namespace] {
-		w, err := decodeWorkload(o)
-		if err != nil {
-			continue // The API server would reject it, so it has no Pods.
-		}
+		w := decodeWorkload(o)
 		for key, value := range w.labels {
 			label := podLabel{namespace, key, value}
 			x.byLabel[label] = append(x.byLabel[label], w)
