@@ -42,7 +42,13 @@ func TestReviewGivesATieTheVerdictThatWidensAccess(t *testing.T) {
 	}
 	streams := stream("z", "closed") + stream("a", "open") + yamlObject(gatewayV1, "Gateway", "name: streams",
 		"spec: {gatewayClassName: chancery, listeners: [{name: open, port: 81, protocol: TCP}, {name: closed, port: 82, protocol: TCP}]}")
+	// The route wiki/site inherits the requests of a deleted route, and also gains a tie with a route for the same backend.
+	guarded := route("bank", "bank.test", toWeb) + yamlObject("chancery.dev/v1alpha1", "RoutePolicy", "name: office, namespace: bank",
+		"spec: {targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: site}], ipAllow: [192.0.2.0/24]}")
+	twin, _, _ := strings.Cut(strings.Replace(route("wiki", "other.test", toWeb), "name: site", "name: a", 1), "---\napiVersion: v1")
 	runReviews(t, reviewedShop, []reviewCase{
+		{name: "deleted rival", base: fileTexts{file: guarded + twin + route("wiki", "bank.test", toWeb)},
+			change: fileTexts{file: twin + route("wiki", "bank.test, other.test", toWeb)}, exit: exitErrors, want: []string{"GET http://bank.test/"}},
 		editOfFile("real age", file, dated("own.test"), "own.test", "own.test, shop.example.com", exitOK),
 		editOfFile("TCPRoute", file, streams, "sectionName: closed", "sectionName: open", exitErrors, "TCP connection (port 81)"),
 	})

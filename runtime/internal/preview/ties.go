@@ -89,6 +89,26 @@ func (c *Comparison) findTies() {
 	c.notes = append(c.notes, slices.SortedFunc(maps.Values(notes), snapshot.Diagnostic.Compare)...)
 }
 
+// inWideningOrder returns c, unless access widens only if no object is assumed to be the oldest. An object has one age for all its
+// ties, so the age that wins a new tie can hide that the object inherits the requests of a deleted, guarded rival.
+func (c *Comparison) inWideningOrder() (*Comparison, error) {
+	const allowNewRoutes = true
+	ages := maps.Clone(c.ages)
+	maps.DeleteFunc(ages, func(_ snapshot.Ref, age time.Time) bool { return age.Equal(oldest) })
+	if len(ages) == len(c.ages) || c.Diff(allowNewRoutes).Widens {
+		return c, nil
+	}
+	byName := newComparison(c.old.Result, c.now.Result, c.scope)
+	byName.ages = ages
+	if err := byName.prepareAccess(); err != nil {
+		return nil, err
+	}
+	if byName.Diff(allowNewRoutes).Widens {
+		return byName, nil
+	}
+	return c, nil
+}
+
 // ties reports whether only their ages decide between two routes with one claim.
 func (r *Result) ties(a, b *ir.Route, domain string) bool {
 	if a.Origins[0] == b.Origins[0] || !a.Match.MayOverlap(&b.Match) {
