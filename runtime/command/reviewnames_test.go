@@ -22,3 +22,21 @@ func TestReviewNamesTheServiceThatGainsAPlace(t *testing.T) {
 		otherDefault,
 	})
 }
+
+func TestReviewFailsTheDeletionOfANamespaceThatAnUncheckedApplicationUses(t *testing.T) {
+	const file = "base/blog.yaml"
+	namespace := yamlObject("v1", "Namespace", "name: blog, labels: {team: blog}", "")
+	tenant := yamlObject("chancery.dev/v1alpha1", "Tenant", "name: blog", "spec: {owner: a, namespaceSelector: {team: blog}, hosts: [blog.test]}")
+	application := func(destination string) string {
+		return yamlObject("argoproj.io/v1alpha1", "Application", "name: blog, namespace: argocd",
+			"spec: {source: {repoURL: 'https://git.test/blog', path: k8s}, destination: {namespace: "+destination+"}}")
+	}
+	cases := []reviewCase{
+		editOfFile("its destination", file, tenant+application("blog")+namespace, namespace, "", exitErrors, "namespace blog leaves"),
+		editOfFile("another destination", file, tenant+application("wiki")+namespace, namespace, "", exitOK),
+	}
+	for i := range cases {
+		cases[i].args = "base --follow"
+	}
+	runReviews(t, reviewedShop, cases)
+}

@@ -14,6 +14,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/compare"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/rulediff"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
+	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
 	"github.com/chancery-gateway/chancery/runtime/internal/modules"
 	"github.com/chancery-gateway/chancery/runtime/internal/preview"
 )
@@ -54,7 +55,18 @@ func digestsOf(root, path string) map[string]string {
 // addRuleObjects lists the edits of the objects that configure policies and translators. Like all objects, they come from the change.
 func (r *reviewer) addRuleObjects(old, now *preview.Result) {
 	sideOf := func(side *preview.Result) rulediff.Side {
-		return rulediff.Side{Admitter: side.Admitter, Objects: side.Input.Snapshot, Admitted: side.Admitted, Diagnostics: side.Diagnostics}
+		unchecked := map[string]bool{}
+		for _, g := range side.Gaps {
+			for _, namespace := range g.Namespaces {
+				unchecked[namespace] = true
+			}
+			// The Application of another repository can have objects in any namespace, but creates only this one.
+			if o := side.Input.Get(g.Object.GroupKind(), g.Object.Namespace, g.Object.Name); o != nil {
+				unchecked[plain.TextAt(plain.Decode(o.Raw), "spec.destination.namespace")] = true
+			}
+		}
+		return rulediff.Side{Admitter: side.Admitter, Objects: side.Input.Snapshot, Admitted: side.Admitted, Diagnostics: side.Diagnostics,
+			UncheckedNamespaces: unchecked}
 	}
 	translatorsOf := func(side *preview.Result) map[string]string {
 		hashes := map[string]string{}

@@ -155,11 +155,12 @@ func (c *comparison) compareNamespaces() {
 }
 
 // isRetired reports whether the edit deletes a Namespace and leaves no route there. Routes in another repository cannot
-// escape a selector that way: they are deleted with the Namespace, which otherwise keeps its labels.
+// escape a selector that way: they are deleted with the Namespace, which otherwise keeps its labels. Those of an unrendered release
+// can, because its deployer may create the Namespace again.
 func (c *comparison) isRetired(namespace string) bool {
 	_, existed := c.oldLabels[namespace]
 	_, exists := c.newLabels[namespace]
-	return existed && !exists && !c.hasRoutes[namespace]
+	return existed && !exists && !c.hasRoutes[namespace] && !c.now.UncheckedNamespaces[namespace]
 }
 
 func namespaceLabels(side Side) map[string]map[string]string {

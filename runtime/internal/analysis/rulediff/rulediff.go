@@ -24,6 +24,8 @@ type Side struct {
 	// Objects are those that were read, and Admitted those that were translated.
 	Objects, Admitted *snapshot.Snapshot
 	Diagnostics       []snapshot.Diagnostic
+	// UncheckedNamespaces are those of the input that could not be read, such as a chart that is not rendered.
+	UncheckedNamespaces map[string]bool
 }
 
 // Change is the edit of one object or file.
