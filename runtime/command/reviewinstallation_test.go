@@ -37,6 +37,7 @@ func TestReviewComparesTheSettingsOfChancerysPods(t *testing.T) {
 		replaced("harmless settings", exitOK, "chancery:1", "chancery:2", "replicas: 2", "replicas: 3", "info", "debug", "30s", "40s", "ZONE: a", "ZONE: b"),
 		replaced("variable becomes a flag", exitOK, "- "+tenancy, "", "entrypoint", "entrypoint, --tenancy=strict"),
 		replaced("written default", exitOK, "entrypoint", "entrypoint, --publish-diagnostics=false"),
+		editOfFile("mirrored image", file, strings.NewReplacer("chancery:1", "chancery-gateway:1", "CHANCERY", "APP").Replace(text), "/policies", "/other", exitUsage),
 		editOfFile("another program", file, strings.NewReplacer("chancery", "app", "CHANCERY", "APP").Replace(text), "/policies", "/other", exitOK),
 	})
 }
@@ -52,6 +53,8 @@ func TestReviewComparesTheValuesOfChancerysUnrenderedChart(t *testing.T) {
 			editOfFile("value", file, release, "tenancy: strict, ", "", exitUsage, "HelmRelease/edge/chancery"),
 			editOfFile("env", file, release, "CHANCERY_POLICIES: /policies, ", "", exitUsage),
 			editOfFile("envRaw", file, release, "/keys", "/other", exitUsage),
+			editOfFile("key in lower case", file, release, "env: {", "env: {chancery_tenancy: warn, ", exitUsage),
+			editOfFile("Emissary's variable", file, release, "env: {", "env: {AMBASSADOR_NAMESPACE: shop, ", exitUsage),
 			editOfFile("replicas", file, release, "Count: 2", "Count: 3", exitOK),
 			editOfFile("log level", file, release, "info", "debug", exitOK),
 		}

@@ -57,9 +57,9 @@ func (d *Definition) Mark() Mark {
 	return ""
 }
 
-// WithVariable returns the setting that a variable of Chancery's own sets, or nil. It ignores the variables of other programs.
+// WithVariable returns the setting that a variable of Chancery or Emissary sets, or nil. It ignores the names that other programs use too.
 func WithVariable(name string) *Definition {
-	if !strings.HasPrefix(name, "CHANCERY_") {
+	if !strings.HasPrefix(name, "CHANCERY_") && !strings.HasPrefix(name, "AMBASSADOR_") {
 		return nil
 	}
 	isNamed := func(v Variable) bool { return v.Name == name }

@@ -19,6 +19,10 @@ func TestValuesOfAnIngressControllerAreRoutingKeys(t *testing.T) {
 		"ingressClientSettings.trustedProxies":            1,
 		"defaults.rateLimitServer.failOpen":               1,
 		"defaults.serverName":                             0,
+		"tenancy":                                         1,
+		"tenancy.enabled":                                 0,
+		"deletionProtection":                              0,
+		"chancery.deletionProtection":                     1,
 		"app.config.theme":                                0,
 	} {
 		t.Run(path, func(t *testing.T) {
