@@ -7,7 +7,6 @@ import (
 	stdlog "log"
 	"log/slog"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
@@ -83,9 +82,7 @@ func startLog(env *cli.Env) *slog.Logger {
 	env.LogQueue.ReportTo(log)
 	stdlog.SetOutput(env.LogQueue) // net/http and slog.Default use it.
 	klog.SetLogger(logr.FromSlogHandler(log.Handler()))
-	if os.Getenv("GRPC_GO_LOG_SEVERITY_LEVEL") == "" { // That variable asks for gRPC's own debug log.
-		grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, env.LogQueue))
-	}
+	grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, env.LogQueue))
 	return log
 }
 

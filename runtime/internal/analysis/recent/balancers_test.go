@@ -17,7 +17,7 @@ import (
 type editedObjects []string
 
 func (e *editedObjects) RecordResult(*translators.Result, map[string]string) {}
-func (e *editedObjects) RecordEdit(edit recent.Edit)      { *e = append(*e, edit.Ref.String()) }
+func (e *editedObjects) RecordEdit(edit recent.Edit)                         { *e = append(*e, edit.Ref.String()) }
 
 func TestGatewayThatStopsAskingForAnInternalLoadBalancerIsAChange(t *testing.T) {
 	t.Parallel()
@@ -38,6 +38,6 @@ func TestGatewayThatStopsAskingForAnInternalLoadBalancerIsAChange(t *testing.T) 
 	g.publish(with(internal + ", labels: {team: a}"))
 	g.publish(with(""))
 	testenv.EqualLines(t, g.entries(), "platform | ~ Gateway/edge/g | no longer asks for an internal load balancer: Gateway/edge/g")
-	testenv.EqualLines(t, recorded, "Gateway/edge/g")
+	testenv.EqualLines(t, recorded, "Gateway/edge/g", "Gateway/edge/g") // Each edit of a Gateway has a record.
 	testenv.Same(t, "widens", g.List().Changes[0].Widens(), true)
 }
