@@ -109,3 +109,12 @@ func TestAdoptedIngressWithoutTLSCannotStopRequiringHTTPS(t *testing.T) {
 		"new.yaml", ingressInClass("kong", "a", "/", "")+wikiService)
 	expectCommand(t, "", "diff --access old.yaml new.yaml --adopt-ingress-classes kong", 1, "GET http://wiki.test/")
 }
+
+func TestRedirectToAClosedListenerMakesNoRuleRedundant(t *testing.T) {
+	site := siteWithTwoListeners("chancery", onBothListeners, passwordOnListener)
+	enterRepository(t, "site.yaml", strings.Replace(site, "secretName: site", "secretName: other", 1))
+	expectCommand(t, "", "explain site.yaml -- GET http://wiki.test/admin", 1, "308")
+	if out := expectCommand(t, "", "check site.yaml", 1); strings.Contains(out, "CH-LINK-036") {
+		t.Errorf("the route's only rule counts as redundant:\n%s", out)
+	}
+}

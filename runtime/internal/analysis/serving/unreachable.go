@@ -136,6 +136,10 @@ func redundantRules(ref ir.Origin, o *objectRoutes) []uint32 {
 		reached := n.hasTableWithout(func(c cause) bool { return c.reason == Shadowed && c.by == ref })
 		needed[r.Rule] = needed[r.Rule] || reached
 	}
+	rules := len(needed)
 	maps.DeleteFunc(needed, func(_ uint32, isNeeded bool) bool { return isNeeded })
+	if len(needed) == rules { // No rule takes the requests, but the redirects to an HTTPS listener that is closed.
+		return nil
+	}
 	return slices.Collect(maps.Keys(needed))
 }

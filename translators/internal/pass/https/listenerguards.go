@@ -25,8 +25,8 @@ var codeOpenWithoutCA = snapshot.Notice.Code("CH-GATEWAY-052", "A route is serve
 var codeRedirectLoops = snapshot.Notice.Code("CH-GATEWAY-054", "A redirect to HTTPS can loop behind a proxy",
 	"An HTTPS listener has a guard, so the HTTP listener redirects the routes that they share. With trustedHops, any peer can claim HTTPS "+
 		"in X-Forwarded-Proto, so the claim does not stop the redirect. The clients of a proxy that terminates TLS are redirected forever.",
-	"To serve the proxy's requests without that guard, name both listeners with sectionName in the route's parentRefs, or replace "+
-		"trustedHops with trustedProxies. To serve only HTTPS, name only that listener.")
+	"Replace trustedHops with trustedProxies, whose requests then skip that guard. Or set sectionName in the route's parentRefs: "+
+		"the HTTPS listener alone serves no clear text, and the HTTP listener serves every client without that guard.")
 
 // listenerGuards has the guards of the Gateways' listeners in one compile.
 type listenerGuards struct {
