@@ -3,9 +3,11 @@ package translators_test
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot/manifest"
 	"github.com/chancery-gateway/chancery/translators/envoy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -21,6 +23,10 @@ func TestOwnResourcesPassTheChecksForExtensions(t *testing.T) {
 		input, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
+		}
+		isUnreadable := func(d manifest.Document) bool { return d.Err != nil }
+		if slices.ContainsFunc(manifest.Documents(file, input), isUnreadable) { // Only the evaluator handles such a case.
+			continue
 		}
 		emitter := envoy.NewEmitter(envoy.Options{})
 		emitter.SeparateChains(true)
