@@ -118,6 +118,9 @@ func (g *gateway) start() {
 	g.t.Helper()
 	cmd := exec.Command(cmp.Or(g.program, os.Args[0]), g.args...)
 	cmd.Env = append(os.Environ(), g.env...)
+	if g.program != "" { // A release lies outside the tree, and so does not find the tree's Envoy.
+		cmd.Env = append(cmd.Env, "CHANCERY_ENVOY="+testenv.Envoy(g.t))
+	}
 	cmd.Stdout = g.stdout
 	cmd.Stderr = g.log
 	g.process = gatewaytest.Exec(g.t, cmd)

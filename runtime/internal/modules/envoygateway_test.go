@@ -199,7 +199,7 @@ func TestEnvoyGatewayGuardsAreAppliedOrClose(t *testing.T) {
 		{"certificates", clients(mutual + ", timeout: {http: {streamIdleTimeout: 1h}}"), identifies},
 		{"certificates with names", clients(strings.Replace(mutual, "caC", "subjectAltNames: {dnsNames: [{value: a}]}, caC", 1)), identifies},
 		{"certificates with hashes", clients(strings.Replace(mutual, "caC", "spkiHashes: [a], caC", 1)), "[https/ https/office] [// 307 _ toHTTPS] [ATTACH-020 EXTEND-002]"},
-		{"certificates of a dropped CA", clients(strings.Replace(mutual, "name: cert", "kind: Secret", 1)), "[] [// 307 _] [GATEWAY-041 GATEWAY-043]"},
+		{"certificates of a dropped CA", clients(strings.Replace(mutual, "name: cert", "kind: Secret", 1)), "[] [// 307 _ toHTTPS] [GATEWAY-041 GATEWAY-043]"},
 		{"certificates on an insecure port", clients(mutual) + edgeGateway("eg", "tls: {frontend: {"+strings.Replace(frontend, "caC", "mode: AllowInsecureFallback, caC", 1)+"}}"), losesIdentity},
 		{"certificates missing by hand", clients(mutual) + byHand("mergeSlashes: true"), "[https/ https/office] [// toHTTPS] [ATTACH-020]"},
 		{"certificates of a listener by hand", clients(mutual) + byHand("listeners: {https: {clientValidation: {caCertificateRefs: [{kind: Secret, name: cert}]}}}"), "[] [toHTTPS] []"},
@@ -242,7 +242,7 @@ func TestEnvoyGatewayGuardsAreAppliedOrClose(t *testing.T) {
 	office := snapshot.Ref{Group: api.KindSecurityPolicy.Group, Kind: "SecurityPolicy", Namespace: "shop", Name: "office"}
 	expect("without the module", nil, site.Derive(parse(t, clients(mutual)+extension), []snapshot.Ref{office}, nil), "[] [] []")
 	inDefault := strings.ReplaceAll(movingSite()+clients(hops+", "+mutual)+extension, ", namespace: shop", "")
-	expect("without namespaces", m.fork(), snapshotOf(t, inDefault), "[http/office https/office] [// 307 _ hops toHTTPS] [ATTACH-020]")
+	expect("without namespaces", m.fork(), snapshotOf(t, inDefault), "[http/office https/office] [// 307 _ hops toHTTPS] [ATTACH-020 GATEWAY-054]")
 
 	module.Grant.Writes = []abi.Scope{{Kind: "RoutePolicy.chancery.dev"}, {Kind: abi.KindTarget}}
 	m.Host().Apply([]wasm.Spec{module})
