@@ -1,5 +1,7 @@
 package snapshot
 
+import "encoding/json"
+
 // The kinds of Kubernetes itself, cut down to what some stage reads. Sources fill them; everything else that an API
 // server sends is dropped during decoding.
 
@@ -32,6 +34,16 @@ type Service struct {
 	HasSelector bool `json:"-"`
 	// HasSessionAffinity is set if kube-proxy sends the connections of one client to the same pod.
 	HasSessionAffinity bool `json:"-"`
+}
+
+// ServiceSelector reads spec.selector from the text of a Service. Service omits it, so that its edits invalidate no route. If a
+// value is not a string, it returns the other labels with the error.
+func ServiceSelector(service *Object) (map[string]string, error) {
+	var document struct {
+		Spec struct{ Selector map[string]string }
+	}
+	err := json.Unmarshal(service.Raw, &document)
+	return document.Spec.Selector, err
 }
 
 // ServicePort is one port of a Service. TargetPort is a number or a name, "" when absent (then it equals Port).

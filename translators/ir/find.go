@@ -47,6 +47,7 @@ func search[Node named](list []Node, name string) (int, bool) {
 type named interface{ name() string }
 
 func (l *Listener) name() string        { return l.Name }
+func (c *FilterChain) name() string     { return c.Name }
 func (c *RouteConfig) name() string     { return c.Name }
 func (v *VirtualHost) name() string     { return v.Name }
 func (c *Cluster) name() string         { return c.Name }

@@ -37,15 +37,8 @@ func (c *Comparison) mayTurnPublic(e *editedObject, edit classify.Edit) bool {
 	case edit.Within("spec.addresses"):
 		return losesPrivateAddress(old.Addresses, now.Addresses)
 	}
-	key := internalAnnotationOf(old)
-	return key != "" && edit.KeyIn("annotations") == key && internalAnnotationOf(now) == ""
-}
-
-func internalAnnotationOf(spec *gw.GatewaySpec) string {
-	if spec.Infrastructure == nil {
-		return ""
-	}
-	return gatewayapi.InternalAnnotation(spec.Infrastructure.Annotations)
+	key := gatewayapi.AskedPrivate(e.Old)
+	return key != "" && edit.KeyIn("annotations") == key && gatewayapi.AskedPrivate(e.New) == ""
 }
 
 // losesPrivateAddress reports whether a Gateway with a private address leaves the choice to its provider, or names a further

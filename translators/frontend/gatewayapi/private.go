@@ -38,8 +38,8 @@ func InternalAnnotation[K, V ~string](annotations map[K]V) string {
 	return ""
 }
 
-// askedPrivate returns the key of the annotation with which the Gateway asks for an internal load balancer, or "".
-func askedPrivate(gateway *snapshot.Object) string {
+// AskedPrivate returns the key of the annotation with which the Gateway asks for an internal load balancer, or "".
+func AskedPrivate(gateway *snapshot.Object) string {
 	written := gateway.Spec.(*gw.GatewaySpec) // The spec of an adopted plan lacks the annotations.
 	return InternalAnnotation(value(written.Infrastructure, gw.GatewayInfrastructure{}).Annotations)
 }
@@ -47,7 +47,7 @@ func askedPrivate(gateway *snapshot.Object) string {
 // keepPrivate gives such a Gateway its own Service, unless the main Service is internal too.
 func (f *FrontEnd) keepPrivate(g *gatewayPlan, v *snapshot.View) {
 	usesMainService := g.services != nil && g.service == ""
-	if !usesMainService || askedPrivate(g.object) == "" {
+	if !usesMainService || AskedPrivate(g.object) == "" {
 		return
 	}
 	main := v.Service(f.options.Namespace, g.services.Template)
@@ -63,7 +63,7 @@ func (t *translation) rejectPublished(g *gatewayPlan, s *section) {
 	if !bindsAsWritten {
 		return
 	}
-	key := askedPrivate(g.object)
+	key := AskedPrivate(g.object)
 	if key == "" {
 		return
 	}

@@ -107,7 +107,8 @@ func (d *differ) bypassByHost(w *Widening, index *backendIndex) (effect string, 
 	}
 	var services []string
 	for _, own := range w.site.conn.next.services(w.Route) {
-		services = slices.Concat(services, []string{own}, d.paths.sharingPlaces(own, index))
+		services = append(services, own)
+		services = append(services, d.paths.sharingPlaces(own, index)...)
 	}
 	for _, service := range services {
 		bypassed, isAlwaysGuarded := index.stricterRoute(w.served(), service)

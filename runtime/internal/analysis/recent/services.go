@@ -1,7 +1,6 @@
 package recent
 
 import (
-	"encoding/json"
 	"maps"
 	"slices"
 
@@ -42,13 +41,10 @@ func portsOf(service *snapshot.Object) []snapshot.ServicePort {
 	return nil
 }
 
-// selectorOf reads the object's text. snapshot.Service omits the selector, so that its edits invalidate no route.
 func selectorOf(service *snapshot.Object) map[string]string {
-	var document struct {
-		Spec struct{ Selector map[string]string }
-	}
-	if err := json.Unmarshal(service.Raw, &document); err != nil { // Only a file can have an invalid selector, and nothing reads it.
+	selector, err := snapshot.ServiceSelector(service)
+	if err != nil { // Only a file can have an invalid selector, and nothing reads it.
 		return nil
 	}
-	return document.Spec.Selector
+	return selector
 }

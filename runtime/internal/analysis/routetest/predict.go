@@ -190,9 +190,8 @@ func (p *Predictor) findGateway(name string) (string, error) {
 func (p *Predictor) filterChain(t *simulator.Trace) *ir.FilterChain {
 	if t.Chain != nil {
 		chains := ir.Find(p.program.Listeners, t.Listener.Name).Chains
-		byName := func(c *ir.FilterChain, name string) int { return cmp.Compare(c.Name, name) }
-		if i, found := slices.BinarySearchFunc(chains, t.Chain.Name, byName); found {
-			return chains[i]
+		if chain := ir.Find(chains, t.Chain.Name); chain != nil {
+			return chain
 		}
 	}
 	return &ir.FilterChain{}

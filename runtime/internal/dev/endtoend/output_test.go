@@ -100,13 +100,9 @@ func TestGatewayAppliesEditsAndExitsWithABlockedStandardError(t *testing.T) {
 	g.write("base.yaml", clearTextListener(p[0]))
 	g.write("policy.yaml", `{apiVersion: chancery.dev/v1alpha1, kind: Policy, metadata: {name: p, namespace: default},
   spec: {library: no_wildcard_hosts, enforcement: warn}}`)
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
 	ports := gatewaytest.Ports{Health: p[1], Admin: p[2], Ready: p[3]}
 	args := ports.Args([]string{"serve", g.dir}, "--state-dir", t.TempDir(), "--envoy", testenv.Envoy(t), "--policy-log", "/dev/stderr")
-	cmd := exec.Command(self, args...)
+	cmd := exec.Command(ownProgram(t), args...)
 	cmd.Env = append(os.Environ(), "CHANCERY_TEST_PROGRAM=1")
 	cmd.Stderr = fullPipe(t)
 	defer gatewaytest.Exec(t, cmd).StopCleanly()

@@ -5,6 +5,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/inventory"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 )
 
 // withoutWildcardCopies leaves out the rows of an object that repeat a row of its nearest wildcard. A route for *.example.com also has
@@ -32,7 +33,7 @@ func withoutWildcardCopies(rows []inventory.Route) []inventory.Route {
 		}
 		for wildcard := range hostname.Covering(row.Host) {
 			if wildcard != row.Host && ports[wildcard] != nil {
-				return containsAll(ports[wildcard][contentOf(row)], row.Ports)
+				return listutil.Subset(row.Ports, ports[wildcard][contentOf(row)])
 			}
 		}
 		return false
@@ -44,8 +45,4 @@ func contentOf(row inventory.Route) string {
 	row.Host = ""
 	row.Ports = nil
 	return string(encode(row))
-}
-
-func containsAll(list, items []string) bool {
-	return !slices.ContainsFunc(items, func(item string) bool { return !slices.Contains(list, item) })
 }

@@ -2,7 +2,6 @@ package bypass
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -93,11 +92,11 @@ func (s *routedService) readSelector(objects *snapshot.Snapshot) {
 		return
 	}
 	s.object, s.selector = o, nil
-	var service struct {
-		Spec struct{ Selector map[string]string }
+	if o == nil {
+		return
 	}
-	if o != nil && json.Unmarshal(o.Raw, &service) == nil {
-		for key, value := range service.Spec.Selector {
+	if selector, err := snapshot.ServiceSelector(o); err == nil {
+		for key, value := range selector {
 			s.selector = append(s.selector, key+"="+value)
 		}
 	}
