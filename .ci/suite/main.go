@@ -15,6 +15,7 @@ import (
 	"flag"
 	"fmt"
 	"log"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -39,7 +40,7 @@ func main() {
 	skipRaced := flag.Bool("skip-raced", false, "leave out the tests of the race suite")
 	root := flag.String("wrap", "", "run a test binary of the module in this `directory`")
 	flag.Parse()
-	s := suite{name: flag.Arg(0), skipRaced: *skipRaced}
+	s := suite{name: flag.Arg(0), skipRaced: *skipRaced, wholeTree: slices.Contains(strings.Fields(*patterns), "./...")}
 	if !slices.Contains([]string{quick, integration, race}, s.name) {
 		log.Fatalf("suite %q must be quick, integration or race", s.name)
 	}
@@ -83,13 +84,25 @@ func (s suite) goTests(patterns, flags []string) (commands [][]string) {
 	command := []string{goCommand, "test"}
 	usesCache := s.name == quick && !s.skipRaced && os.Getenv("CI") == ""
 	if !usesCache {
-		wrapper := fmt.Sprintf(`"%s" -wrap "%s" -skip-raced=%t %s`, must(os.Executable()), root, s.skipRaced, s.name)
+		wrapper := fmt.Sprintf(`"%s" -wrap "%s" -skip-raced=%t -packages "%s" %s`,
+			must(os.Executable()), root, s.skipRaced, strings.Join(patterns, " "), s.name)
 		command = append(command, "-exec", wrapper)
 	}
+	// Go strips only the binaries that it discards. Debug information makes a link a quarter slower.
+	keeping := slices.Concat(command, []string{"-o", keptBinaries, "-ldflags=-s -w"})
 	kept, others := s.splitKept(dirs)
+	if usesCache && s.wholeTree {
+		// Without the wrapper, only a command of their own can limit these packages to their samples.
+		var sampled, tests []string
+		for _, dir := range slices.Sorted(maps.Keys(samples)) {
+			sampled = append(sampled, "./"+dir)
+			tests = append(tests, samples[dir]...)
+		}
+		kept = slices.DeleteFunc(kept, func(dir string) bool { return slices.Contains(sampled, dir) })
+		commands = append(commands, slices.Concat(keeping, []string{"-run", exactly(tests)}, flags, sampled))
+	}
 	if kept != nil {
-		// Go strips only the binaries that it discards. Debug information makes a link a quarter slower.
-		commands = append(commands, slices.Concat(command, []string{"-o", keptBinaries, "-ldflags=-s -w"}, flags, kept))
+		commands = append(commands, slices.Concat(keeping, flags, kept))
 	}
 	if others != nil {
 		commands = append(commands, slices.Concat(command, flags, others))
@@ -119,8 +132,7 @@ var majorVersion = regexp.MustCompile(`/v\d+$`)
 // testBinary limits the command of the working directory's test binary to the suite. A -test.run of the user's overrides that.
 func (s suite) testBinary(root string, command []string) []string {
 	dir := must(filepath.Rel(root, must(os.Getwd())))
-	pattern := "^(" + strings.Join(must(s.tests(root, dir)), "|") + ")$"
-	return slices.Insert(command, 1, "-test.run="+pattern)
+	return slices.Insert(command, 1, "-test.run="+exactly(must(s.tests(root, dir))))
 }
 
 func startOrder(dir string) int {

@@ -68,6 +68,8 @@ func isRaced(dir, test string) bool {
 type suite struct {
 	name      string
 	skipRaced bool
+	// wholeTree is false if the user has named packages, as `make test-changed` does. The samples do not apply to those.
+	wholeTree bool
 	// earlier, if set, has the tests to leave out because they have passed.
 	earlier *results
 }
@@ -81,7 +83,8 @@ func (s suite) tests(root, dir string) ([]string, error) {
 	integrationTests := files.reaching(fixtures)
 	var names []string
 	for _, name := range files.tests {
-		if s.includes(isRaced(dir, name), slices.Contains(integrationTests, name)) {
+		isIntegration := slices.Contains(integrationTests, name) || s.wholeTree && isOutsideSample(dir, name)
+		if s.includes(isRaced(dir, name), isIntegration) {
 			names = append(names, name)
 		}
 	}
@@ -91,15 +94,15 @@ func (s suite) tests(root, dir string) ([]string, error) {
 	return names, nil
 }
 
-func (s suite) includes(isRaced, reachesFixture bool) bool {
+func (s suite) includes(isRaced, isIntegration bool) bool {
 	switch {
 	case s.name == race:
 		return isRaced
 	case s.skipRaced && isRaced:
 		return false
 	case s.name == integration:
-		return reachesFixture
+		return isIntegration
 	default:
-		return !reachesFixture
+		return !isIntegration
 	}
 }

@@ -29,11 +29,11 @@ func (fixture) start(t *testing.T) { kubetest.Oldest(t) }
 		t.Fatal(err)
 	}
 	for s, want := range map[suite]string{
-		{quick, false, nil}:       "TestUnit FuzzReader ExampleNew TestHotSwaps",
-		{integration, false, nil}: "TestCluster TestHostileSoak",
-		{quick, true, nil}:        "TestUnit FuzzReader ExampleNew",
-		{integration, true, nil}:  "TestCluster",
-		{race, true, nil}:         "TestHotSwaps TestHostileSoak",
+		{name: quick}:                        "TestUnit FuzzReader ExampleNew TestHotSwaps",
+		{name: integration}:                  "TestCluster TestHostileSoak",
+		{name: quick, skipRaced: true}:       "TestUnit FuzzReader ExampleNew",
+		{name: integration, skipRaced: true}: "TestCluster",
+		{name: race, skipRaced: true}:        "TestHotSwaps TestHostileSoak",
 	} {
 		if got, err := s.tests(root, "wasm"); err != nil || strings.Join(got, " ") != want {
 			t.Errorf("%+v has %v (%v), want %s", s, got, err, want)
@@ -52,6 +52,25 @@ func TestRacePatternsMatch(t *testing.T) {
 			if !slices.ContainsFunc(tests, regexp.MustCompile(part).MatchString) {
 				t.Errorf("no test of %s matches %s", dir, part)
 			}
+		}
+	}
+}
+
+// A renamed test must not leave its sample unnoticed, and a sample must not lose a test for both suites.
+func TestSamplesMoveTestsToTheIntegrationSuite(t *testing.T) {
+	for dir, sample := range samples {
+		tests := func(s suite) []string { return slices.Sorted(slices.Values(must(s.tests("../..", dir)))) }
+		sampled := tests(suite{name: quick, wholeTree: true})
+		if want := slices.Sorted(slices.Values(sample)); !slices.Equal(sampled, want) {
+			t.Errorf("%s has the quick tests %v, want %v", dir, sampled, want)
+		}
+		named := tests(suite{name: quick})
+		if len(named) <= len(sampled) {
+			t.Errorf("%s has only %d quick tests if it is named", dir, len(named))
+		}
+		got := len(sampled) + len(tests(suite{name: integration, wholeTree: true}))
+		if want := len(named) + len(tests(suite{name: integration})); got != want {
+			t.Errorf("both suites have %d tests of %s, want %d", got, dir, want)
 		}
 	}
 }
