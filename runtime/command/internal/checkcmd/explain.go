@@ -51,7 +51,8 @@ Lines that start with "problem:" give the reason why a route fails closed or not
 missing or has no ready endpoints. For a 404, they name the nearest paths or hosts.
 If --cluster can read only some namespaces, the verdict and these lines come first.
 
-Header values, URL queries and bodies can be credentials, so only --show-values and --format test print them.`,
+Request header values, cookies, URL queries and bodies can be credentials, so only --show-values and --format test print them.
+The values of other response headers are always printed.`,
 		Example: `  chancery explain manifests/ http://shop.example.com/cart
   chancery explain manifests/ POST https://api.example.com:8443/v1 -H 'x-user: anna'
   chancery explain --client-address 192.0.2.7 --as '{claims: {groups: [admins]}}' https://shop.example.com/admin
@@ -128,7 +129,7 @@ Header values, URL queries and bodies can be credentials, so only --show-values 
 	c.Flags().StringVar(&identity, "as", "", "Give the client valid credentials. The `identity` is '{}', or YAML with claims and headers as in a test.")
 	c.Flags().Uint32Var(&request.AuthStatus, "auth-status", 0, "The `status` with which the HTTP servers of externalAuth guards respond.")
 	c.Flags().StringVar(&request.Gateway, "gateway", "", "Gateway that receives the request, as `NAMESPACE/NAME`. The default is the one that serves the host.")
-	c.Flags().BoolVar(&showValues, "show-values", false, "Print the header values, URL queries and bodies of the input. The content of Secrets stays hidden.")
+	c.Flags().BoolVar(&showValues, "show-values", false, "Print the request header values, cookies, URL queries and bodies of the input. The content of Secrets stays hidden.")
 	c.Flags().StringVar(&format, "format", "text", "Output `format`: text, json or test.")
 	return c
 }
