@@ -104,6 +104,13 @@ func (r servedRoute) describeGuards() (out []string) {
 	return out
 }
 
+// hasGuards reports whether a request must pass a guard, or a patch that can be one.
+func (r servedRoute) hasGuards() bool {
+	g := r.guards()
+	hasChainGuard := requiresCertificate(g) || g.Addresses != nil || g.Auth != nil || strength.IsMandatory(g.RateLimit)
+	return hasChainGuard || len(g.Features) > 0 || len(r.guardingPatches(r.route)) > 0
+}
+
 func requiresCertificate(g ir.Guards) bool { return g.TLS != nil && g.TLS.RequireClientCertificate }
 
 // lacks returns the guards of another route, which may be on another host or port, that r does not have.
@@ -191,7 +198,9 @@ func (x *backendIndex) guardedServices() []string {
 	if x.withGuards == nil {
 		x.routesTo("") // fills the index
 		x.withGuards = slices.AppendSeq([]string{}, maps.Keys(x.routes))
-		x.withGuards = slices.DeleteFunc(x.withGuards, func(service string) bool { return len(x.guardedRoutes(service)) == 0 })
+		x.withGuards = slices.DeleteFunc(x.withGuards, func(service string) bool {
+			return !slices.ContainsFunc(x.routes[service], servedRoute.hasGuards)
+		})
 		slices.Sort(x.withGuards)
 	}
 	return x.withGuards
@@ -217,7 +226,7 @@ func (x *backendIndex) guardedRoutes(service string) forwarders {
 	}
 	seen := map[string]bool{}
 	for _, r := range routes {
-		if len(r.describeGuards())+len(r.guardingPatches(r.route)) == 0 {
+		if !r.hasGuards() {
 			continue
 		}
 		path, swaps := conditions(&r.route.Match, "")[0], swapsOf(r.route)
