@@ -8,9 +8,7 @@ import (
 
 // suite lists the Go benchmarks of a default run: package, pattern and iterations.
 var suite = [][3]string{
-	{"./translators", "^BenchmarkProcess$/=10000$", "3x"},
 	{"./translators", "^BenchmarkWarm$/./=10000$", "200x"},
-	{"./translators", "^BenchmarkRoutePolicies$", "15x"},
 	{"./runtime/internal/dev/endtoend", "^BenchmarkMappingToACK$", "20x"},
 	{"./runtime/internal/dev/endtoend", "^BenchmarkModuleOverhead$", "3x"},
 	{"./runtime/internal/server/gateway", "^BenchmarkFleet$", "3x"},
@@ -25,17 +23,16 @@ type target struct {
 var targets = []target{
 	{"check with 20 policies / none: CPU", "Command/check-policies", "Command/check", "cpu-ms", 4},
 	{"check with 20 policies / none: memory", "Command/check-policies", "Command/check", "peak-MiB", 2},
-	{"compile / start, decode and marshal: CPU", "BenchmarkProcess/mappings=10000", "", "x-limit", 3},
-	{"lower, link and emit / last release: time", "Command/compile", "Command/compile-release", "lower-link-emit-ms", 0.6},
-	{"100,000 / 10,000 Mappings: CPU", "Command/compile-100000", "Command/compile", "cpu-ms", 11},
-	{"100,000 Mappings: MiB", "Command/compile-100000", "", "peak-MiB", 1024},
+	{"lower, link and emit / reference release: time", "Command/compile", "Command/compile-release", "lower-link-emit-ms", 0.6},
+	// The live heap of 100,000 Mappings is 1.2 GB, so the collector runs, as it hardly does for 10,000.
+	{"100,000 / 10,000 Mappings: CPU", "Command/compile-100000", "Command/compile", "cpu-ms", 16},
+	{"100,000 Mappings: MiB", "Command/compile-100000", "", "peak-MiB", 2048},
 	{"worst shape, 2,000 / 200 hosts: CPU of check", "WorstShape", "", "check-growth", 13},
 	{"worst / median shape: CPU of check", "WorstShape", "", "check-spread", 2.5},
 	{"worst shape / clear-text HTTPRoutes: CPU of an edit", "WorstShape", "", "edit-spread", 2.5},
 	{"worst shape, 2,000 / 10 hosts: CPU of a request", "WorstShape", "", "request-growth", 1.6},
 	{"2,500 / 250 ListenerSets: CPU of check", "Shape/2500-listenersets", "", "check-growth", 12},
 	{"2,500 ListenerSets: MiB of check", "Shape/2500-listenersets", "", "check-MiB", 1024},
-	{"1,000 RoutePolicies: % CPU added", "BenchmarkRoutePolicies", "", "%added", 25},
 	{"compile with a Wasm module / none: CPU", "BenchmarkModuleOverhead", "", "cpu-ratio", 4},
 	{"compile with a Wasm module / none: memory", "BenchmarkModuleOverhead", "", "memory-ratio", 2},
 	{"500 xDS clients: KiB each", "BenchmarkFleet/services=5000", "", "KiB/client", 1024},

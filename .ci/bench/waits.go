@@ -24,7 +24,7 @@ var waitTargets = []target{
 	{"envoy-gateway module / the same RoutePolicies: CPU", "Wait/envoy-gateway", "Wait/routepolicies", "cpu-ms", 3},
 	{"10,000 HTTPRoute rules / Mappings: CPU", "Wait/httproutes", "Wait/mappings", "cpu-ms", 2},
 	{"20 HTTPRoute rules on Envoy / envoy --version: CPU", "Wait/small-check", "Wait/envoy-version", "cpu-ms", 5},
-	{"compile of 10,000 Mappings / reference release: CPU", "Wait/compile", "Wait/compile-release", "cpu-ms", 1.05},
+	{"1,000 RoutePolicies / none, 10,000 Mappings: CPU", "Wait/policies", "Wait/mappings", "cpu-ms", 1.25},
 }
 
 // measureWaits measures both sides of each of the waitTargets.
@@ -34,6 +34,7 @@ func (r *results) measureWaits() {
 	path := func(name string) string { return filepath.Join(dir, name) }
 	mappings, fewerMappings := writeInput(path("10000.yaml"), 10_000), writeInput(path("2000.yaml"), 2000)
 	routes, fewRoutes := writeHTTPRoutes(path("routes.yaml"), 10_000), writeHTTPRoutes(path("few.yaml"), 20)
+	policies := writeRoutePolicies(path("policies.yaml"), 10_000)
 	rules, conftestRules := path("rules"), path("conftest")
 	writeOrdinaryRules(rules, conftestRules)
 	ingresses := []string{writeNginxIngresses(path("ingresses.yaml"), 2000), "--adopt-ingress-classes", "nginx"}
@@ -48,6 +49,7 @@ func (r *results) measureWaits() {
 	for range *runs {
 		r.measureWait("mappings", chancery("check", mappings)...)
 		r.measureWait("rules", chancery("check", mappings, "--policies", rules)...)
+		r.measureWait("policies", chancery("check", mappings, policies)...)
 		if conftest, err := exec.LookPath("conftest"); err == nil {
 			r.measureWait("rules-2000", chancery("check", fewerMappings, "--policies", rules)...)
 			r.measureWait("conftest", conftest, "test", "-p", conftestRules, fewerMappings)
@@ -57,10 +59,6 @@ func (r *results) measureWaits() {
 		r.measureWait("httproutes", chancery("check", routes)...)
 		r.measureWait("small-check", *binary, "check", fewRoutes, "--envoy", *envoy, "--state-dir", path("state"))
 		r.measureWait("envoy-version", *envoy, "--version")
-		if *release != "" {
-			r.measureWait("compile", chancery("compile", mappings, "-o", path("out"))...)
-			r.measureWait("compile-release", *release, "compile", mappings, "--envoy", "none", "-o", path("out"))
-		}
 	}
 	r.measureEnvoyGateway(path("envoy-gateway"))
 	if *archive != "" {
@@ -120,6 +118,27 @@ func writeHTTPRoutes(path string, rules int) string {
 	text.WriteString(shape.Base(rules / perHost))
 	for i := range rules / perHost {
 		text.WriteString(strings.ReplaceAll(shape.HostRoutes(i, perHost), `"/p`, fmt.Sprintf(`"/app-%d/p`, i)))
+	}
+	return writeFile(path, text.String())
+}
+
+// writeRoutePolicies writes an IP list and a rate limit for every tenth of the Mappings of writeInput.
+func writeRoutePolicies(path string, mappings int) string {
+	const policy = `---
+apiVersion: chancery.dev/v1alpha1
+kind: RoutePolicy
+metadata:
+  name: policy-%[1]d
+  namespace: team-%[2]d
+spec:
+  targetRefs:
+  - {group: getambassador.io, kind: Mapping, name: mapping-%[1]d}
+  ipAllow: [10.%[3]d.%[4]d.0/24]
+  localRateLimit: {requests: %[5]d, unit: Second}
+`
+	var text strings.Builder
+	for i := 0; i < mappings; i += 10 {
+		fmt.Fprintf(&text, policy, i, i%20, i/256, i%256, 100+i)
 	}
 	return writeFile(path, text.String())
 }
