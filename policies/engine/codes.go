@@ -27,7 +27,8 @@ var (
 	codeNoFunction = snapshot.Notice.Code("CH-POLICY-035", "Undefined function",
 		"A rule calls a function that is neither built in nor defined in a loaded Rego module.", "Correct the name, or load the Rego module that defines it.")
 	codeTypes = snapshot.Notice.Code("CH-POLICY-023", "Rego type error",
-		"A rule refers to a field that its input, parameters or index does not have, or compares values that can never be equal.",
+		"A rule refers to a field that its input, parameters or index does not have, or compares values that can never be equal. "+
+			"In an operand of the not, and and or of rego.v2, a wrong type is only a warning, and the policy still loads.",
 		"Correct the name; `chancery policy schema` prints the schemas.")
 	codeCompile = snapshot.Notice.Code("CH-POLICY-024", "Rego compile error",
 		"The Rego module has an error such as an unsafe variable, recursion or conflicting rules.",

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/agnivade/levenshtein"
 	"github.com/open-policy-agent/opa/v1/ast"
@@ -22,6 +21,8 @@ type compileUnit struct {
 	tenant   string
 	packages map[string]*regoPackage
 	compiler *ast.Compiler
+	// operandErrors are the type errors that the compiler accepts.
+	operandErrors ast.Errors
 	// spentSteps is the cost of all attempts to compile a tenant's unit so far.
 	spentSteps int64
 	// printCompiler keeps print calls. It is created on first use.
@@ -163,33 +164,33 @@ func (u *compileUnit) compileWithinLimit(part *compileUnit) (*ast.Compiler, ast.
 func (u *compileUnit) compileOnce() (*ast.Compiler, ast.Errors) {
 	set := ast.NewSchemaSet()
 	modules := map[string]*ast.Module{}
+	texts := map[[32]byte]bool{}
 	for _, p := range u.packages {
-		if p.broken == nil {
-			p.addModules(modules, set)
+		if p.broken != nil {
+			continue
+		}
+		p.addModules(modules, set)
+		for _, m := range p.modules {
+			texts[m.textSum()] = true
 		}
 	}
 	c := NewCompiler(Capabilities()).WithSchemas(set).WithUseTypeCheckAnnotations(true)
+	c.WithStageAfterID(ast.StageRewriteDynamicTerms, u.limitExpansion())
 	c.SetErrorLimit(0) // no limit
 
-	// OPA's compiler cannot be interrupted, so its goroutine is abandoned on a timeout.
-	done := make(chan ast.Errors, 1)
-	go func() {
-		defer func() {
-			if r := recover(); r != nil { // report a panic as a compile error
-				done <- ast.Errors{ast.NewError(ast.CompileErr, nil, "the compiler failed: %v", r)}
-			}
-		}()
+	var inOperands ast.Errors
+	errs := compiles.run(texts, func() ast.Errors {
 		c.Compile(modules)
-		done <- c.Errors
-	}()
-	timeout := time.NewTimer(compileTimeout)
-	defer timeout.Stop()
-	select {
-	case errs := <-done:
-		return c, errs
-	case <-timeout.C:
-		return nil, ast.Errors{ast.NewError(ast.CompileErr, nil, "compiling takes longer than %s", compileTimeout)}
+		if !c.Failed() {
+			inOperands = operandErrors(c)
+		}
+		return c.Errors
+	})
+	if len(errs) > 0 {
+		return nil, errs
 	}
+	u.operandErrors = inOperands
+	return c, nil
 }
 
 // addModules adds the package's Rego modules and schemas to the compiler's input. OPA's type checker learns the schema of input
@@ -234,9 +235,6 @@ func (p *regoPackage) annotate(m *ast.Module, set *ast.SchemaSet) bool {
 	}
 	return false
 }
-
-// compileTimeout limits the wall-clock time for compiling a unit.
-const compileTimeout = 20 * time.Second
 
 // exportedSchemas are the schemas that `chancery policy export` writes, by name.
 var exportedSchemas = sync.OnceValue(schema.All)
@@ -314,6 +312,8 @@ func explainError(e *ast.Error) (*snapshot.Code, string, string) {
 	bad, _ := e.Details.(*ast.RefErrInvalidDetail)
 	isTypeError := func(text string) bool { return e.Code == ast.TypeErr && strings.Contains(message, text) }
 	switch {
+	case e.Code == expansionErr:
+		return codeTooBig, message, "avoid nesting repeated copies of a value"
 	case bad != nil:
 		help := ""
 		if len(bad.OneOf) > 0 {

@@ -71,18 +71,6 @@ func (b *builder) compileWithFallback(u *compileUnit) {
 	for _, name := range u.packageNames() {
 		b.prepare(u, u.packages[name])
 	}
-	sizes := u.expansion()
-	for _, name := range u.packageNames() {
-		p := u.packages[name]
-		if u.isImported(name) { // The platform's unit has checked it, against the size of its whole package.
-			continue
-		}
-		if m, at, message := sizes.findOversized(p); message != "" && p.broken == nil {
-			d := m.diagnostic(codeTooBig, at, message, "avoid nesting repeated copies of a value")
-			p.broken = &d
-			b.report(d)
-		}
-	}
 	b.followInputs(u)
 	b.compileAndReport(u)
 	b.recordLastGood(u)

@@ -72,7 +72,7 @@ func splitLibraries(platform *compileUnit) map[string]*regoPackage {
 			}
 			rules := split[part.pkg]
 			rules.modules = append(rules.modules, part)
-			// Only the first oversized rule of a package is reported, so the others are not safe to compile.
+			// Only the first oversized rule of a Rego module is reported, so each tenant would compile the others in vain.
 			if p.broken != nil && (p.broken.Code == codeTooBig || part.covers(p.broken.Position)) {
 				rules.broken = p.broken
 			}
@@ -103,7 +103,9 @@ func (p *regoPackage) parts() (parts []*module) {
 			parts = append(parts, &module{Module: m.Module, parsed: &header, pkg: p.name, digest: m.digest, whole: m})
 		}
 	}
+	sizeLimit := p.sizeLimit()
 	for _, part := range parts {
+		part.wholeSizeLimit = sizeLimit
 		part.collectDataRefs()
 		addSibling := func(v ast.Var) bool {
 			if path := paths[v]; path != "" && path != part.pkg {

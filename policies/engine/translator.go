@@ -123,9 +123,6 @@ func (t *Translator) checkReferences() (found *snapshot.Diagnostic) {
 func (t *Translator) compile() *snapshot.Diagnostic {
 	p := &regoPackage{name: t.source.pkg, modules: []*module{t.source}}
 	u := &compileUnit{packages: map[string]*regoPackage{p.name: p}}
-	if m, at, message := u.expansion().findOversized(p); message != "" {
-		return new(m.diagnostic(codeTooBig, at, message, "avoid nesting repeated copies of a value"))
-	}
 	var errs ast.Errors
 	t.compiler, errs = u.compileOnce()
 	if len(errs) == 0 {

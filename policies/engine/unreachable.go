@@ -34,6 +34,7 @@ func (s *Set) Unreachable(hasData func(tenant string, path []string) bool) (out 
 				if m.Generated || compiled == nil {
 					continue
 				}
+				out = append(out, u.operandWarnings(m)...)
 				if users[m] != nil {
 					out = append(out, m.misplacedOptions()...)
 					out = append(out, u.missingData(m, compiled, hasData)...)
