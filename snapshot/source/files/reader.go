@@ -151,6 +151,18 @@ func (r *Reader) stream(c *fileContent, in io.Reader, before *fileContent) error
 	return err
 }
 
+// IsStreamed reports whether an object may come from a streamed file, so that it can lack the data that Chancery does not use.
+func IsStreamed(o *snapshot.Object) bool {
+	if o.Source.Text != nil {
+		return false
+	}
+	info, err := os.Stat(o.Source.Position.File)
+	if err != nil {
+		return o.Source.Position.File == stdinName
+	}
+	return info.Size() > streamAbove || info.Mode().Type() == os.ModeNamedPipe
+}
+
 // compact returns the part of an object that is worth keeping, or nil. It omits the data that the cluster source does not read.
 func (r *Reader) compact(o *snapshot.Object) *snapshot.Object {
 	kind := o.GroupKind()
@@ -180,7 +192,8 @@ func (r *Reader) compact(o *snapshot.Object) *snapshot.Object {
 		// A policy of an experimental API, such as gateway.networking.x-k8s.io, can target a served route.
 		mayTargetRoutes := strings.HasSuffix(o.Group, ".x-k8s.io") && strings.HasSuffix(o.Kind, "Policy")
 		mayHaveDefaults := o.Kind == "CustomResourceDefinition" // for the Wasm module of a Translator
-		if builtIn(o.Group) && !r.KeepUnused && !mayTargetRoutes && !mayHaveDefaults {
+		mayDenyRoutes := strings.Contains(o.Kind, "AdmissionPolicy")
+		if builtIn(o.Group) && !r.KeepUnused && !mayTargetRoutes && !mayHaveDefaults && !mayDenyRoutes {
 			return nil
 		}
 	}

@@ -171,6 +171,7 @@ func (r *Report) commentSections(unreadable []item) []section {
 		{title: "Failed route tests", items: list(func(r *Report) []item { return itemsOf(r.TestFailures, testItem) })},
 		{title: "Not compared", items: list((*Report).uncomparedEdits)},
 		{title: "Not compared, but accepted in advance", items: list(func(r *Report) []item { return itemsOf(r.AcceptedGaps, acceptedItem) }), limit: maxWarnings},
+		{title: "Admission policies that are not checked", items: list((*Report).uncheckedPolicies), limit: maxRoutes},
 		{title: "New paths", items: each(func(r *Report) []item { return itemsOf(access.Briefs(r.Access.NewRoutes), newPathItem) })},
 		{title: "Changed rules", items: list((*Report).otherRules)},
 		{title: "Changed settings", items: each(func(r *Report) []item { return routesOf(r).settings })},

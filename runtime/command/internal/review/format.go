@@ -136,6 +136,7 @@ func (r *Report) allSections() []section {
 		{title: "Failed route tests", items: itemsOf(r.TestFailures, testItem), fails: true},
 		{title: "Not compared", items: append(itemsOf(r.Gaps, gapItem), r.whyNoneChecked()...), fails: true},
 		{title: "Accepted gaps that the change touches", items: itemsOf(r.AcceptedGaps, acceptedItem), limit: maxWarnings},
+		{title: "Admission policies that are not checked", items: r.uncheckedPolicies(), limit: maxRoutes},
 		{title: "New paths", items: r.newPaths()},
 		{title: "Changed rules", items: r.otherRules()},
 		{title: "Changed settings", items: r.inEnvironments((*Report).changedSettings), limit: plan.MaxParagraphs},
@@ -262,6 +263,8 @@ type reportDocument struct {
 	MissingModules []string                       `json:"missingModules"`
 	Summary        *report.Coverage               `json:"summary"`
 	Environments   []environmentDocument          `json:"environments,omitempty"`
+
+	UncheckedPolicies findings `json:"uncheckedPolicies,omitempty"`
 }
 
 type findings = []located[report.Finding]
@@ -301,6 +304,7 @@ func (r *Report) document() reportDocument {
 		Tests: r.Tests, Existing: r.Existing, RouteCounts: r.RouteCounts, BrokenCharts: r.BrokenCharts,
 		Defaults: notNull(r.Defaults), Modules: notNull(r.Modules), MissingModules: notNull(r.MissingModules), Summary: r.Summary,
 	}
+	d.UncheckedPolicies = list(func(r *Report) []snapshot.Diagnostic { return r.UncheckedPolicies })
 	if len(r.Environments) > 1 {
 		for _, e := range r.Environments {
 			d.Environments = append(d.Environments, environmentDocument{e.Name, e.verdict(), e.Paths})

@@ -50,6 +50,7 @@ func (r *Report) addEnvironment(e Environment) {
 	r.LostHosts = union(r.LostHosts, part.LostHosts)
 	r.MissingParents = union(r.MissingParents, part.MissingParents)
 	r.Unreadable = union(r.Unreadable, part.Unreadable)
+	r.UncheckedPolicies = union(r.UncheckedPolicies, part.UncheckedPolicies)
 	r.BrokenCharts = union(r.BrokenCharts, part.BrokenCharts)
 	r.RouteCounts.Compared += part.RouteCounts.Compared
 	r.RouteCounts.Partly += part.RouteCounts.Partly

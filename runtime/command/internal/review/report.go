@@ -27,6 +27,8 @@ type Report struct {
 	Access    access.Report
 	// Errors and Warnings are those that the base lacks. Gaps and AcceptedGaps are new or touched.
 	Errors, Warnings, TestFailures, Gaps, AcceptedGaps []snapshot.Diagnostic
+	// UncheckedPolicies names the cluster's admission policies whose decision about the change is unknown.
+	UncheckedPolicies []snapshot.Diagnostic
 	// BrokenCharts rendered in the base, and now fail. Gaps has their error messages.
 	BrokenCharts []string
 	// Tests is nil without --tests.

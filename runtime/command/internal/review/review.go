@@ -174,6 +174,7 @@ func (r *reviewer) review(ctx context.Context, paths [][]string) error {
 	}
 	r.runTests(old, now)
 	r.addRuleObjects(old, now)
+	r.addClusterPolicies(old.Input, now.Input)
 	if err := r.checkChangedRules(ctx, old, now); err != nil {
 		return err
 	}

@@ -99,7 +99,7 @@ func (r *reviewer) shownPath(file string) string {
 // relocateReport makes the paths of the report relative to the repository.
 func (r *reviewer) relocateReport() {
 	out := &r.report
-	for _, list := range [][]snapshot.Diagnostic{out.Errors, out.Warnings, out.TestFailures, out.Gaps, out.AcceptedGaps} {
+	for _, list := range [][]snapshot.Diagnostic{out.Errors, out.Warnings, out.TestFailures, out.Gaps, out.AcceptedGaps, out.UncheckedPolicies} {
 		for i := range list {
 			d := &list[i]
 			d.Position.File, d.Rule.File = r.shownPath(d.Position.File), r.shownPath(d.Rule.File)

@@ -14,10 +14,12 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/loops"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
+	"github.com/chancery-gateway/chancery/runtime/internal/input/clusterpolicy"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gatewayschema"
 	"github.com/chancery-gateway/chancery/runtime/internal/load"
 	"github.com/chancery-gateway/chancery/runtime/internal/proxy/envoyversion"
 	"github.com/chancery-gateway/chancery/runtime/internal/proxy/supervisor"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/source/files"
@@ -98,6 +100,9 @@ func (sess *Session) previewDiagnostics(c evaluate.Config, s *snapshot.Snapshot,
 	if !sess.Input.follow.enabled { // with --follow, every file is deployed, and a release's file stands for its chart's objects
 		all = files.DemoteUnread(s, all, sess.Input.paths, moduleKinds)
 	}
+	all = slices.DeleteFunc(all, func(d snapshot.Diagnostic) bool {
+		return problem.IsSkippedKind(d.Code) && clusterpolicy.Reads(d.Object.GroupKind())
+	})
 	return files.Summarize(input.Review(s, all))
 }
 

@@ -80,11 +80,16 @@ func (sess *Session) Preview(ctx context.Context, c evaluate.Config, in *input.R
 		}
 		return r, sess.admitter.Load(), err
 	}
-	return preview.Evaluate(in, preview.Options{Compile: compile, FrontEnd: front, Knative: sess.Settings.Knative,
+	r, err := preview.Evaluate(in, preview.Options{Compile: compile, FrontEnd: front, Knative: sess.Settings.Knative,
 		ExternalNames: sess.Settings.ExternalNameBackends, AssumeSecrets: sess.Input.AssumeSecrets, SkipsEqualRoutes: sess.Settings.FastReconfigure,
 		ModuleKinds:               func() []snapshot.GroupKind { return moduleKinds },
 		ModuleUsage:               func() preview.ModuleUsage { return usage },
 		AssumesDefaultCertificate: c.Settings.DefaultCertificate != configured})
+	// A review predicts for both of its sides at once, and an audit reports the results of the gateway.
+	if err == nil && !sess.Input.IsReview && c.Point == policy.PointCLI {
+		sess.predictAdmission(r)
+	}
+	return r, err
 }
 
 // PreviewRevisions evaluates the two sides of a diff. With one path, the old side is the cluster alone.

@@ -36,11 +36,15 @@ type Revision struct {
 	all        []*Revision
 	read       *snapshot.Snapshot
 	visibility visibility
+	// written has the results of AsWritten. The revisions share it.
+	written map[*snapshot.Object]*snapshot.Object
 }
 
 // Join records the objects that were read for the revisions of one command, the oldest first.
 func Join(o Options, all ...*Revision) {
+	written := map[*snapshot.Object]*snapshot.Object{}
 	for _, r := range all {
+		r.written = written
 		r.options, r.all, r.read, r.visibility = o, all, r.Snapshot, visibilityOf(r.Findings())
 	}
 }

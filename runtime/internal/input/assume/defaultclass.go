@@ -1,6 +1,7 @@
 package assume
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 
@@ -91,11 +92,17 @@ func withClass(o *snapshot.Object, class string) *snapshot.Object {
 
 // replace changes objects as if they had been read that way.
 func (r *Revision) replace(changed []*snapshot.Object, found ...snapshot.Diagnostic) {
+	for _, o := range changed {
+		r.written[o] = objects.Get(r.Snapshot, o.Ref)
+	}
 	if len(changed) > 0 {
 		r.Snapshot = objects.Derive(r.Snapshot, changed, nil, slices.Concat(r.Findings(), found))
 		r.read = objects.Derive(r.read, changed, nil, slices.Concat(r.read.Findings(), found))
 	}
 }
+
+// AsWritten returns an object of any joined revision without the class that NameDefaultClass or NameInstalledClass has given it.
+func (r *Revision) AsWritten(o *snapshot.Object) *snapshot.Object { return cmp.Or(r.written[o], o) }
 
 // defaultClass returns the default IngressClass, or "" if there is none or it may be the installation's own.
 func (r *Revision) defaultClass() string {
