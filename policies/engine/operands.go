@@ -33,6 +33,8 @@ type sourceLine struct {
 
 // operandErrors returns the type errors in the operands of a compiler's rules. Nothing else may use the compiler meanwhile.
 func operandErrors(c *ast.Compiler) ast.Errors {
+	// The rules have compiled. If OPA panics on their inlined form, that must not reject them.
+	defer func() { _ = recover() }()
 	var rules []*ast.Rule
 	lines := map[sourceLine]bool{}
 	sorted, _ := c.Graph.Sort() // The rules have compiled, so they have no cycle.

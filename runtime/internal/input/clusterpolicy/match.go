@@ -86,6 +86,18 @@ func (p *policy) match(r request) match {
 	return r.match(p.spec.MatchConstraints)
 }
 
+// bindingsFor leaves out the bindings for other namespaces, because a policy can have a binding for each tenant.
+func (p *policy) bindingsFor(r request) []*binding {
+	bindings, isKnown := p.byNamespace[r.object.Namespace]
+	if !isKnown {
+		bindings = slices.DeleteFunc(slices.Clone(p.bindings), func(b *binding) bool {
+			return b.spec.MatchResources != nil && !r.matchNamespace(b.spec.MatchResources.NamespaceSelector).applies
+		})
+		p.byNamespace[r.object.Namespace] = bindings
+	}
+	return bindings
+}
+
 func (r request) match(m *admission.MatchResources) match {
 	result := match{applies: true}
 	if m == nil {

@@ -53,6 +53,8 @@ type policy struct {
 	*snapshot.Object
 	spec     admission.ValidatingAdmissionPolicySpec
 	bindings []*binding
+	// byNamespace caches bindingsFor.
+	byNamespace map[string][]*binding
 	// unknown, if set, is the reason why the policy cannot be evaluated.
 	unknown string
 }
@@ -114,7 +116,7 @@ func (s *Set) IsEmpty() bool { return len(s.policies) == 0 }
 // read returns the policies of the kinds that can match an Ingress or a Gateway API object.
 func (s *Set) read(kinds ...snapshot.GroupKind) (policies []*policy) {
 	for _, o := range fromFiles(s.in.Snapshot, kinds...) {
-		p := &policy{Object: o}
+		p := &policy{Object: o, byNamespace: map[string][]*binding{}}
 		p.unknown = decodeSpec(o, &p.spec)
 		if p.spec.MatchConstraints != nil && slices.ContainsFunc(p.spec.MatchConstraints.ResourceRules, namesPredictedKind) {
 			policies = append(policies, p)

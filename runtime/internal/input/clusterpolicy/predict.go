@@ -47,7 +47,7 @@ func (d decision) denies() bool { return d.isEnforced && d.fails() }
 func (s *Set) decisions(w Write) (all []decision) {
 	r := request{object: w.Object, old: w.Old, namespace: s.namespaceOf(w.Object)}
 	for _, p := range s.policies {
-		for _, b := range p.bindings {
+		for _, b := range p.bindingsFor(r) {
 			v := s.decide(p, b, r)
 			if mayBeStored := w.Old == nil && !w.IsEdit; mayBeStored && !v.passes() {
 				update := s.decide(p, b, request{object: r.object, old: r.object, namespace: r.namespace})

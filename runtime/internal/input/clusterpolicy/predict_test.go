@@ -1,0 +1,181 @@
+package clusterpolicy
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/input"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
+)
+
+func object(apiVersion, kind, metadata, body string) string {
+	return fmt.Sprintf("---\napiVersion: %s\nkind: %s\nmetadata: {%s}\n%s\n", apiVersion, kind, metadata, body)
+}
+
+const (
+	admissionV1 = "admissionregistration.k8s.io/v1"
+	allWrites   = "matchConstraints: {resourceRules: [{apiGroups: ['*'], apiVersions: ['*'], operations: ['*'], resources: ['*']}]}"
+	byConfigMap = "paramKind: {apiVersion: v1, kind: ConfigMap}"
+)
+
+func route(metadata, host string) string {
+	return object("gateway.networking.k8s.io/v1", "HTTPRoute", "name: web, namespace: shop, "+metadata, "spec: {hostnames: ['"+host+"']}")
+}
+
+// boundPolicy returns the policy p with its binding. spec and binding are further fields.
+func boundPolicy(expression, spec, binding string) string {
+	validations := fmt.Sprintf("validations: [{expression: %q, message: wrong}]", expression)
+	return object(admissionV1, "ValidatingAdmissionPolicy", "name: p", "spec: {"+allWrites+", "+validations+", "+spec+"}") +
+		object(admissionV1, "ValidatingAdmissionPolicyBinding", "name: b", "spec: {policyName: p, validationActions: [Deny], "+binding+"}")
+}
+
+func load(t *testing.T, path, stdin string) *Set {
+	t.Helper()
+	revisions, err := input.Load(t.Context(), input.Options{Preview: true, Stdin: strings.NewReader(stdin)}, []string{path})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return Load(revisions[0])
+}
+
+// createAll returns the predictions for the creation of all manifests, without the common start of their messages.
+func createAll(s *Set) string {
+	var writes []Write
+	for _, o := range s.Manifests() {
+		writes = append(writes, Write{Object: o, IsEdit: true})
+	}
+	var results []string
+	for _, d := range s.Predict(writes, nil) {
+		_, reason, _ := strings.Cut(d.Message, ", because ")
+		results = append(results, d.Severity.String()+": "+cmp.Or(reason, strings.TrimPrefix(d.Message, "the API server will reject the object: ")))
+	}
+	return strings.Join(results, "\n")
+}
+
+func TestUnknownInputsMatterOnlyIfTheyDecide(t *testing.T) {
+	t.Parallel()
+	const (
+		denied    = "error: wrong"
+		onUser    = "info: its result depends on the user"
+		onLabels  = "info: its result depends on the labels or annotations that Flux, Argo CD, Helm or kubectl add"
+		isAdmin   = "'admins' in request.userInfo.groups"
+		parameter = "paramRef: {name: zones, namespace: edge}"
+		forAdmins = `matchConditions: [{name: a, expression: "` + isAdmin + `"}]`
+	)
+	selector := func(field, key string) string {
+		return "matchResources: {" + field + ": {matchLabels: {" + key + ": x}}}"
+	}
+	zones := func(zone string) string {
+		return object("v1", "ConfigMap", "name: zones, namespace: edge", "data: {zone: '"+zone+"'}")
+	}
+	ingress := func(version, metadata string) string {
+		return object("networking.k8s.io/"+version, "Ingress", "name: web, "+metadata, "spec: {rules: []}")
+	}
+	limits := object("example.com/v1", "Limit", "name: l", "spec: {}") + object("apiextensions.k8s.io/v1", "CustomResourceDefinition",
+		"name: limits.example.com", "spec: {group: example.com, names: {kind: Limit}, versions: [{name: v1, schema: {openAPIV3Schema: "+
+			"{type: object, properties: {spec: {type: object, properties: {max: {type: integer, default: 3}}}}}}}]}")
+	for name, c := range map[string]struct{ expression, spec, binding, object, others, want string }{
+		"user":                      {expression: isAdmin + " || false", want: onUser},
+		"user or a passing test":    {expression: isAdmin + " || true"},
+		"user and a failing test":   {expression: isAdmin + " && false", want: denied},
+		"user in a variable":        {expression: "variables.a", spec: `variables: [{name: a, expression: "` + isAdmin + `"}]`, want: onUser},
+		"optional field of a user":  {expression: "request.?userInfo.?username.orValue('') == 'a'", want: onUser},
+		"user with Ignore":          {expression: isAdmin, spec: "failurePolicy: Ignore", want: onUser},
+		"user in a condition":       {expression: "false", spec: forAdmins, want: onUser},
+		"condition of a good route": {expression: "true", spec: forAdmins},
+		"permission":                {expression: "authorizer.requestResource.check('use').allowed()", want: "info: its result depends on the user's permissions"},
+		"status":                    {expression: "has(object.status)", want: "info: its result depends on an object's status"},
+		"generation":                {expression: "object.metadata.generation > 1", want: "info: its result depends on metadata.generation"},
+		"no owner":                  {expression: "has(object.metadata.ownerReferences)", want: denied},
+		"written finalizer": {
+			expression: "has(object.metadata.finalizers)", object: route("finalizers: [a/b]", "a.test"), want: "info: its result depends on metadata.finalizers",
+		},
+		"error after an absorbed user": {
+			expression: "(" + isAdmin + " || true) && object.spec.none", want: "error: an expression of the policy fails with: no such key: none",
+		},
+
+		"name of a missing Namespace":     {expression: "namespaceObject.metadata.name != 'shop'", want: denied},
+		"labels of a missing Namespace":   {expression: "'a' in namespaceObject.metadata.labels", want: "info: " + lacksNamespace},
+		"selector of a missing Namespace": {expression: "false", binding: selector("namespaceSelector", "tier"), want: "info: " + lacksNamespace},
+		"selector of another Namespace":   {expression: "false", binding: selector("namespaceSelector", "kubernetes.io/metadata.name")},
+
+		"label of a team":       {expression: "has(object.metadata.labels) && 'team' in object.metadata.labels", want: denied},
+		"forbidden annotation":  {expression: "!has(object.metadata.annotations) || object.metadata.annotations.all(k, !k.contains('snippet'))"},
+		"label of Flux":         {expression: "'kustomize.toolkit.fluxcd.io/name' in object.metadata.?labels.orValue({})", want: onLabels},
+		"value of Helm's label": {expression: "object.metadata.labels['app.kubernetes.io/managed-by'] == 'Helm'", want: onLabels},
+		"written label of Helm": {
+			expression: "object.metadata.labels['app.kubernetes.io/managed-by'] == 'Helm'", object: route("labels: {app.kubernetes.io/managed-by: me}", "a.test"), want: denied,
+		},
+		"selector of Argo CD's label": {
+			expression: "false", binding: selector("objectSelector", "app.kubernetes.io/instance"), want: "info: its result depends on the label app.kubernetes.io/instance",
+		},
+
+		"missing parameter": {expression: "true", spec: byConfigMap, binding: parameter, want: "info: " + lacksParameters},
+		"parameter":         {expression: "params.data.zone == 'b'", spec: byConfigMap, binding: parameter, others: zones("a"), want: denied},
+		"variable in a parameter": {
+			expression: "params.data.zone == 'b'", spec: byConfigMap, binding: parameter, others: zones("${ZONE}"), want: "info: the variable ZONE has no value",
+		},
+		"default of a parameter": {
+			expression: "params.spec.max == 3", spec: "paramKind: {apiVersion: example.com/v1, kind: Limit}", binding: "paramRef: {name: l}", others: limits,
+		},
+		"variable in the object": {expression: "false", object: route("", "a.${DOMAIN}"), want: "info: the variable DOMAIN has no value"},
+
+		"Ingress without a class":   {expression: "has(object.spec.ingressClassName)", object: ingress("v1", ""), want: "info: its result depends on the default IngressClass"},
+		"class in an annotation":    {expression: "has(object.spec.ingressClassName)", object: ingress("v1", "annotations: {kubernetes.io/ingress.class: a}"), want: denied},
+		"Ingress of an old API":     {expression: "false", object: ingress("v1beta1", "")},
+		"variable that uses itself": {expression: "variables.a", spec: "variables: [{name: a, expression: variables.a}]", want: "info: variables.a refers to itself"},
+		"later function": {
+			expression: "later()", want: "info: an expression does not compile: 1:6: undeclared reference to 'later'",
+		},
+		"mutating policy": {
+			expression: "false", others: object(admissionV1, "MutatingAdmissionPolicy", "name: m", "spec: {"+allWrites+"}"),
+			want: "info: MutatingAdmissionPolicy/m can change the object first",
+		},
+		"mutating rule of Kyverno": {
+			expression: "false", others: object("kyverno.io/v1", "ClusterPolicy", "name: m", "spec: {rules: [{match: {resources: {kinds: [HTTPRoute]}}, mutate: {}}]}"),
+			want: "info: ClusterPolicy/m can change the object first",
+		},
+		"Kyverno": {
+			expression: "true", others: object("policies.kyverno.io/v1", "ValidatingPolicy", "name: k", "spec: {"+allWrites+"}"), want: "info: only Kyverno can evaluate it",
+		},
+		"Kyverno in another namespace": {
+			expression: "true", others: object("policies.kyverno.io/v1", "NamespacedValidatingPolicy", "name: k, namespace: blog", "spec: {"+allWrites+"}"),
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := load(t, "-", boundPolicy(c.expression, c.spec, c.binding)+cmp.Or(c.object, route("", "a.test"))+c.others)
+			testenv.Same(t, "prediction", createAll(s), c.want)
+		})
+	}
+}
+
+func TestInvalidPolicyIsNamed(t *testing.T) {
+	t.Parallel()
+	got := createAll(load(t, "-", boundPolicy("true", "variables: 1", "")+route("", "a.test")))
+	if !strings.HasPrefix(got, "info: ValidatingAdmissionPolicy/p is invalid: ") || !strings.Contains(got, "spec.variables") {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestPolicyForOtherKindsIsNotLoaded(t *testing.T) {
+	t.Parallel()
+	forServices := strings.Replace(boundPolicy("false", "", ""), "resources: ['*']", "resources: [services, httproutes/status]", 1)
+	testenv.Same(t, "is empty", load(t, "-", forServices+route("", "a.test")).IsEmpty(), true)
+}
+
+func TestStreamedFileKeepsPoliciesAndParameters(t *testing.T) {
+	t.Parallel()
+	padding := strings.Repeat("---\n# "+strings.Repeat("x", 1<<16)+"\n", 257)
+	text := object("v1", "ConfigMap", "name: zones, namespace: shop", "data: {zone: a}") + padding +
+		boundPolicy("params.data.zone == 'b'", byConfigMap, "paramRef: {name: zones}") + route("", "a.test")
+	file := filepath.Join(t.TempDir(), "all.yaml")
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	testenv.Same(t, "prediction for a file", createAll(load(t, file, "")), "error: wrong")
+	testenv.Same(t, "prediction for a pipe", createAll(load(t, "-", text)), "info: "+lacksParameters)
+}
