@@ -98,6 +98,10 @@ func TestUnknownInputsMatterOnlyIfTheyDecide(t *testing.T) {
 			expression: "(" + isAdmin + " || true) && object.spec.none", want: "error: an expression of the policy fails with: no such key: none",
 		},
 
+		"Namespace in the variable of a condition": {
+			expression: "variables.lacks", want: denied,
+			spec: "variables: [{name: lacks, expression: 'namespaceObject == null'}], matchConditions: [{name: a, expression: variables.lacks}]",
+		},
 		"name of a missing Namespace":     {expression: "namespaceObject.metadata.name != 'shop'", want: denied},
 		"labels of a missing Namespace":   {expression: "'a' in namespaceObject.metadata.labels", want: "info: " + lacksNamespace},
 		"selector of a missing Namespace": {expression: "false", binding: selector("namespaceSelector", "tier"), want: "info: " + lacksNamespace},
