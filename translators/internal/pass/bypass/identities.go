@@ -2,6 +2,7 @@ package bypass
 
 import (
 	"cmp"
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -48,6 +49,17 @@ type identityPass struct {
 	services *serviceFinder
 	// replaced lets the virtual hosts that share a route also share its replacement.
 	replaced map[*ir.Route]*ir.Route
+	// removals lets the routes that remove the same headers share a feature, which the back end then translates once.
+	removals map[string]*ir.Feature
+}
+
+// shared returns the first removal of this run that equals f.
+func (x *identityPass) shared(f *ir.Feature) *ir.Feature {
+	key := fmt.Sprintf("%#v %q %s", f.Origins, f.At, strings.Join(f.ReservedHeaders.Names, " "))
+	if x.removals[key] == nil {
+		x.removals[key] = f
+	}
+	return x.removals[key]
 }
 
 // ReserveIdentityHeaders makes each route remove the identity headers that its Service gets from other routes.
@@ -64,6 +76,7 @@ func (s *Stage) ReserveIdentityHeaders(objects *snapshot.Snapshot, p *ir.Program
 	c.grants = s.policies.Grants
 	portsChanged := c.ports.update(objects, p, clustersChanged)
 	x := &identityPass{Stage: s, program: p, services: &serviceFinder{s.policies.Destinations(p)}, replaced: map[*ir.Route]*ir.Route{}}
+	x.removals = map[string]*ir.Feature{}
 	type sharedKey struct {
 		routes routecache.List
 		entry  entryGuards
@@ -131,7 +144,7 @@ func (x *identityPass) reserveInTable(routes []*ir.Route, entry entryGuards, las
 		}
 		out := cmp.Or(last.replaced[r], x.replaced[r])
 		if out == nil || !reflect.DeepEqual(out.Features[len(r.Features):], removals) {
-			out = r.WithFeatures(removals...)
+			out = r.WithFeatures(ir.Replace(removals, x.shared)...)
 		}
 		if next.replaced == nil {
 			next.replaced = map[*ir.Route]*ir.Route{}
@@ -148,15 +161,17 @@ func (s *Stage) missingRemovals(r *ir.Route, trusted []trustedHeader) (removals 
 	if len(trusted) == 0 {
 		return nil
 	}
-	var settled []string
+	isSettled := map[string]bool{}
 	for _, f := range r.Features {
 		// The route's own guard needs its credentials, even if another guard uses the same header for an identity.
-		settled = append(settled, attach.CredentialHeader(f))
-		settled = append(settled, f.Traits().IdentityHeaders...)
+		isSettled[headerKey(attach.CredentialHeader(f))] = true
+		for _, name := range f.Traits().IdentityHeaders {
+			isSettled[headerKey(name)] = true
+		}
 	}
 	byGuard := map[*ir.Feature]*ir.ReservedHeaders{}
 	for _, h := range trusted {
-		if traffic.ContainsHeader(settled, h.name) || h.isVerifiedOn(r) || !s.policies.MayAffect(h.namespace, cmp.Or(r.Origins...).Namespace) {
+		if isSettled[headerKey(h.name)] || h.isVerifiedOn(r) || !s.policies.MayAffect(h.namespace, cmp.Or(r.Origins...).Namespace) {
 			continue
 		}
 		if byGuard[h.guard] == nil {
@@ -164,10 +179,13 @@ func (s *Stage) missingRemovals(r *ir.Route, trusted []trustedHeader) (removals 
 			removals = append(removals, &ir.Feature{ReservedHeaders: byGuard[h.guard], Origins: h.guard.Origins, At: h.guard.At})
 		}
 		byGuard[h.guard].Names = append(byGuard[h.guard].Names, h.name)
-		settled = append(settled, h.name)
+		isSettled[headerKey(h.name)] = true
 	}
 	return removals
 }
+
+// headerKey is equal for the spellings of a header's name.
+func headerKey(name string) string { return strings.ToLower(strings.ReplaceAll(name, "_", "-")) }
 
 // requiredHost returns the pattern to which a route is limited. A wildcard Host has the routes of several names.
 func requiredHost(r *ir.Route) string {

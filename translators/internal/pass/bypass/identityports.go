@@ -65,13 +65,21 @@ func (x *portIdentities) update(objects *snapshot.Snapshot, p *ir.Program, clust
 	}
 	x.all = all
 	x.byPort = map[string][]trustedHeader{}
+	isTrusted := map[portHeader]bool{}
+	guards := map[portHeader]*ir.Feature{}
 	for _, h := range all {
 		// Many guards can set one header. The first of each namespace stands for the others.
-		isAlike := func(other trustedHeader) bool { return other.name == h.name && other.namespace == h.origin.Namespace }
-		if !slices.ContainsFunc(x.byPort[h.port], isAlike) {
-			guard := &ir.Feature{Origins: []ir.Origin{h.origin}, At: h.at}
-			x.byPort[h.port] = append(x.byPort[h.port], trustedHeader{name: h.name, namespace: h.origin.Namespace, guard: guard})
+		alike := portHeader{port: h.port, name: h.name, origin: ir.Origin{Namespace: h.origin.Namespace}}
+		if isTrusted[alike] {
+			continue
 		}
+		isTrusted[alike] = true
+		// With one pointer for all headers of a guard, a route removes them in one feature.
+		field := portHeader{at: h.at, origin: h.origin}
+		if guards[field] == nil {
+			guards[field] = &ir.Feature{Origins: []ir.Origin{h.origin}, At: h.at}
+		}
+		x.byPort[h.port] = append(x.byPort[h.port], trustedHeader{name: h.name, namespace: h.origin.Namespace, guard: guards[field]})
 	}
 	return true
 }
