@@ -14,16 +14,23 @@ import (
 )
 
 // certificateProgram returns a listener with many certificates that have many routes in common, and the names of each certificate.
-// Some certificates cannot share a route configuration.
-func (g *generator) certificateProgram() (p *ir.Program, names [][]string) {
+// Some certificates cannot share a route configuration. With excludesHosts, many common routes reject some of the names.
+func (g *generator) certificateProgram(excludesHosts bool) (p *ir.Program, names [][]string) {
 	misdirected := []*ir.Route{{Name: "misdirected", Own: true, Match: ir.Match{PathKind: ir.PathPrefix, Path: "/"}, Direct: &ir.DirectResponse{Status: 421}}}
 	fallback, l := pick(g, []string{"*"}, []string{"*"}, []string{"*.test", "other"}), layoutListener(0, "l")
 	manager := *l.Chains[0].HTTP
 	p, l.Chains, l.TLSInspector = &ir.Program{Listeners: []*ir.Listener{l}}, nil, true
 	other := &ir.Route{Name: "port", Match: misdirected[0].Match, Direct: &ir.DirectResponse{Status: 204}}
+	var excluded []ir.ValueMatch
+	for i := 0; excludesHosts && i < 140; i += 4 {
+		excluded = append(excluded, g.exclusion(fmt.Sprintf(pick(g, "h%d.test", "z.h%d.test", "*.h%d.test", "*.y.h%d.test"), i))...)
+	}
 	var shared []*ir.Route
 	for i := range 160 {
 		r := g.hostRoutes([][]ir.ValueMatch{nil}, 0)[0]
+		if excludesHosts && g.chance(80) {
+			r.Match.Headers = excluded
+		}
 		if shared = append(shared, r); g.chance(98) {
 			r.Match.Path += fmt.Sprint("/", i)
 		}
@@ -79,7 +86,7 @@ func TestSharedRouteConfigsKeepResponses(t *testing.T) {
 	statuses := map[uint32]int{}
 	for seed := range 4 {
 		g := &generator{Rand: rand.New(rand.NewPCG(uint64(seed), 28))}
-		p, names := g.certificateProgram()
+		p, names := g.certificateProgram(seed%2 == 1)
 		var cold layout.Layout
 		cold.ShareRouteConfigs(1 + seed/2)
 		incremental.ShareRouteConfigs(1 + seed/2)

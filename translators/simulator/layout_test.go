@@ -225,8 +225,15 @@ func TestLayoutAgainstEnvoy(t *testing.T) {
 	testenv.Envoy(t)
 	g := &generator{Rand: rand.New(rand.NewPCG(1, 27))}
 	p, names := &ir.Program{}, map[*ir.Listener][]string{}
-	for i := range 30 {
-		c, hosts := g.layoutConfig(fmt.Sprintf("c%02d", i), i%10 == 0)
+	for i := range 40 {
+		name := fmt.Sprintf("c%02d", i)
+		var c *ir.RouteConfig
+		var hosts []string
+		if i < 30 {
+			c, hosts = g.layoutConfig(name, i%10 == 0)
+		} else {
+			c, hosts = g.excludingConfig(name)
+		}
 		l := layoutListener(i, c.Name)
 		l.Chains[0].HTTP.StripTrailingHostDot = false
 		p.Listeners, p.RouteConfigs, names[l] = append(p.Listeners, l), append(p.RouteConfigs, c), hosts

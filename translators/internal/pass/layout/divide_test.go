@@ -41,11 +41,11 @@ func TestEditDividesOnlyItsOwnHost(t *testing.T) {
 	hosts := hostsWithSharedRoutes()
 	l.Apply(programOfHosts(hosts))
 	for _, i := range []int{0, 20, 39} {
-		before := l.configs["c"].uses.divided.byHost
+		before := l.configs["c"].light.divided.byHost
 		hosts[i] = withRoutes(hosts[i], append(slices.Clone(hosts[i].Routes), bodyRoute("/new", "")))
 		l.Apply(programOfHosts(hosts))
 		divided := 0
-		for v, d := range l.configs["c"].uses.divided.byHost {
+		for v, d := range l.configs["c"].light.divided.byHost {
 			if before[v] != d {
 				divided++
 			}

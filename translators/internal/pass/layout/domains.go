@@ -13,8 +13,12 @@ type domainIndex struct {
 	indexed                *ir.RouteConfig
 	owners                 map[string]*ir.VirtualHost
 	invalid, prefixDomains bool
+	// partialLabels means that a domain such as "*shop.test" exists.
+	partialLabels bool
 	// splits holds the last split of each virtual host by its first domain, while only exact names come and go.
 	splits map[string]*lastSplit
+	// generation changes whenever a domain may have come or gone.
+	generation int
 }
 
 // indexDomains returns false for duplicate or unusual domains. The back end may omit those, so c must stay as it is.
@@ -28,7 +32,9 @@ func (x *domainIndex) indexDomains(c *ir.RouteConfig) bool {
 		return true
 	}
 	x.owners, x.invalid, x.prefixDomains = make(map[string]*ir.VirtualHost, len(c.VirtualHosts)), false, false
+	x.partialLabels = false
 	x.splits = nil
+	x.generation++
 	for _, v := range c.VirtualHosts {
 		for _, d := range v.Domains {
 			fixed, suffixDomain := strings.CutPrefix(d, "*")
@@ -38,6 +44,9 @@ func (x *domainIndex) indexDomains(c *ir.RouteConfig) bool {
 			x.invalid = x.invalid || d == "" || x.owners[d] != nil || !consistsOf(fixed, ":[]")
 			prefixDomain := !suffixDomain && fixed != d && !strings.HasSuffix(d, ir.AnyPort)
 			x.prefixDomains = x.prefixDomains || prefixDomain
+			if suffixDomain && fixed != "" && fixed[0] != '.' {
+				x.partialLabels = true
+			}
 			x.owners[d] = v
 		}
 	}
@@ -75,6 +84,7 @@ func (x *domainIndex) update(old, now []*ir.VirtualHost) bool {
 		if d == "" || !consistsOf(d, "") {
 			return false
 		}
+		x.generation++
 		for _, s := range x.splits {
 			s.evict(d)
 		}

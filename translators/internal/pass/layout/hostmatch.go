@@ -51,23 +51,30 @@ type routeInfo struct {
 	// host is the narrowest condition, and header its index in Match.Headers.
 	host   ir.HostMatch
 	header int
-	// excluded has the requests that inverted conditions rule out, by exact name.
-	excluded map[string]ir.PortSet
+	// excluded is nil without inverted conditions on the host. trimmed has the copies with only some of those.
+	excluded *exclusionSet
+	trimmed  map[string]*ir.Route
+	// weight leaves out the exclusions, because most virtual hosts do not need them.
+	weight int
 	// twin is a route that was found to differ only in that it matches the host with a port.
 	twin     *ir.Route
 	variants []variant
 }
 
-// unconditional describes every route without a condition on :authority. It is read-only.
-var unconditional = &routeInfo{host: unknownHost}
+// unconditional describes every ordinary route without a condition on :authority. It is read-only.
+var unconditional = &routeInfo{host: unknownHost, weight: 1}
 
 func hasHostCondition(r *ir.Route) bool {
 	return slices.ContainsFunc(r.Match.Headers, func(c ir.ValueMatch) bool { return c.Name == ir.HostHeader })
 }
 
-// inspect is like info, but does not cache routes without a condition on :authority.
+// inspect is like info, but its result is read-only. That saves an allocation for most routes.
 func (l *Layout) inspect(r *ir.Route) *routeInfo {
-	if !hasHostCondition(r) {
+	if info := l.routes.Entries[r]; info != nil {
+		return info
+	}
+	if !hasHostCondition(r) && weightOf(r) == 1 {
+		l.routes.Entries[r] = unconditional
 		return unconditional
 	}
 	return l.info(r)
@@ -75,43 +82,33 @@ func (l *Layout) inspect(r *ir.Route) *routeInfo {
 
 func (l *Layout) info(r *ir.Route) *routeInfo {
 	info := l.routes.Entries[r]
-	if info != nil {
+	if info != nil && info != unconditional {
 		return info
 	}
-	info = &routeInfo{host: unknownHost}
+	info = &routeInfo{host: unknownHost, excluded: l.exclusionsOf(r)}
 	l.routes.Entries[r] = info
 	for i := range r.Match.Headers {
 		c := &r.Match.Headers[i]
-		if c.Name != ir.HostHeader {
+		if c.Name != ir.HostHeader || c.Invert {
 			continue
 		}
-		switch h := domainOf(c); {
-		case c.Invert:
-			info.exclude(h)
-		case info.host.Name == anyHost, hostname.IsWildcard(info.host.Name) && !hostname.IsWildcard(h.Name):
+		h := domainOf(c)
+		isNarrower := hostname.IsWildcard(info.host.Name) && !hostname.IsWildcard(h.Name)
+		if info.host.Name == anyHost || isNarrower {
 			info.host, info.header = h, i
 		}
 	}
+	info.weight = weightOf(info.trim(r, nil))
 	return info
-}
-
-func (info *routeInfo) exclude(h ir.HostMatch) {
-	if hostname.IsWildcard(h.Name) {
-		return
-	}
-	if info.excluded == nil {
-		info.excluded = map[string]ir.PortSet{}
-	}
-	info.excluded[h.Name] |= h.Certain()
-	if h.Dot {
-		info.excluded[h.Name+"."] |= h.Certain()
-	}
 }
 
 // mayMatch is false if the route matches none of these requests for a name or wildcard.
 func (info *routeInfo) mayMatch(name string, ports ir.PortSet) bool {
+	if info.excluded != nil {
+		ports &^= info.excluded.ports[name]
+	}
 	h := &info.host
-	return ports&h.Possible&^info.excluded[name] != 0 && (hostname.IsWildcard(h.Name) || isForName(h, name))
+	return ports&h.Possible != 0 && (hostname.IsWildcard(h.Name) || isForName(h, name))
 }
 
 // selector is the condition that limits a route to one of the members of a virtual host. The zero value is no condition.

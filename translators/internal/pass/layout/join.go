@@ -1,6 +1,7 @@
 package layout
 
 import (
+	"math/bits"
 	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
@@ -8,10 +9,20 @@ import (
 )
 
 const (
-	// minSharing is the number of virtual hosts from which a route counts as shared. A route with a few host names does not.
-	minSharing = 16
-	// minRoutes is the number of routes below which a virtual host is never joined.
-	minRoutes = 10
+	// minRoutes is the weight below which a virtual host is never joined, and heavyHost the weight from which it is heavy.
+	minRoutes, heavyHost = 10, 64
+	// minSharing is the number of light virtual hosts from which a route can count as shared. A route with a few host names
+	// does not. minHeavySharing is that number for heavy ones.
+	minSharing, minHeavySharing = 16, 4
+)
+
+// hostSize selects the virtual hosts that are joined with each other.
+type hostSize int
+
+const (
+	unjoinable hostSize = iota
+	light
+	heavy
 )
 
 // sharingHosts are virtual hosts that have the same shared routes.
@@ -22,56 +33,108 @@ type sharingHosts struct {
 	own     int
 }
 
-// hostUses counts the routes of the virtual hosts that may be joined.
+// hostUses counts the routes of the virtual hosts of one size.
 type hostUses struct {
 	routeUses
-	hosts []*ir.VirtualHost
-	// sharing is the number of virtual hosts from which a route counts as shared.
+	// hosts are all virtual hosts of the last update. counted has those of the size.
+	hosts   []*ir.VirtualHost
+	counted map[*ir.VirtualHost]bool
+	// sharing is the number of virtual hosts from which a route can count as shared.
 	sharing int
 	divided divisionCache
 }
 
-func mayJoin(v *ir.VirtualHost) bool {
-	return len(v.Routes) >= minRoutes && len(v.Domains) > 0 && len(v.Domains) < len(v.Routes) &&
-		!slices.ContainsFunc(v.Domains, func(d string) bool { return !isPlainPattern(hostname.WithoutPort(d)) })
+func (l *Layout) sizeOf(v *ir.VirtualHost) hostSize {
+	weight := len(v.Routes)
+	if weight < heavyHost { // A longer list is heavy in any case, and an edit must not read all of it.
+		weight = l.totalWeight(v.Routes)
+	}
+	hasUnusualDomain := slices.ContainsFunc(v.Domains, func(d string) bool { return !isPlainPattern(hostname.WithoutPort(d)) })
+	switch {
+	case weight < minRoutes, len(v.Domains) == 0, len(v.Domains) >= weight, hasUnusualDomain:
+		return unjoinable
+	case weight < heavyHost:
+		return light
+	}
+	return heavy
 }
 
-// update reads only the virtual hosts that changed since the last call.
-func (u *hostUses) update(hosts []*ir.VirtualHost, sharing int) {
-	if sharing != u.sharing {
-		*u = hostUses{sharing: sharing}
+// measure returns the hash by which hostUses counts a route, and the route's weight.
+func (l *Layout) measure(r *ir.Route) (hash uint64, weight int) {
+	weight = l.inspect(r).weight
+	return linkedHash(r)*31 + uint64(weight), weight
+}
+
+// level is 0 for a route that too few virtual hosts have. Otherwise, at most 1<<level of them have it. The rounding lets most
+// divisions outlast a new host.
+func (u *hostUses) level(count int) int {
+	if count < u.sharing {
+		return 0
 	}
-	counted := func(v *ir.VirtualHost) []*ir.Route {
-		if v == nil || !mayJoin(v) {
-			return nil
+	return bits.Len(uint(count - 1))
+}
+
+// update reads only the routes that changed since the last call.
+func (u *hostUses) update(l *Layout, hosts []*ir.VirtualHost, size hostSize, sharing int) {
+	if sharing != u.sharing {
+		*u = hostUses{sharing: sharing, counted: map[*ir.VirtualHost]bool{}}
+	}
+	before := map[uint64]int{}
+	count := func(routes []*ir.Route, delta int) {
+		for _, r := range routes {
+			hash, weight := l.measure(r)
+			if _, isKnown := before[hash]; !isKnown && u.divided.byHost != nil {
+				before[hash] = u.byHash[hash]
+			}
+			u.add(hash, weight, delta, sharing)
 		}
-		return v.Routes
 	}
 	for old, now := range ir.Changes(u.hosts, hosts) {
-		u.replace(counted(old), counted(now), sharing, linkedHash)
+		var removed, added []*ir.Route
+		if u.counted[old] {
+			removed = old.Routes
+			delete(u.counted, old)
+		}
+		if now != nil && l.sizeOf(now) == size {
+			added = now.Routes
+			u.counted[now] = true
+		}
+		head, tail := ir.CommonEnds(removed, added)
+		count(removed[head:len(removed)-tail], -1)
+		count(added[head:len(added)-tail], 1)
 	}
 	u.hosts = hosts
+	for hash, old := range before {
+		// A route that is new or gone is in no unchanged host.
+		if now := u.byHash[hash]; old > 0 && now > 0 && u.level(old) != u.level(now) {
+			u.divided = divisionCache{}
+		}
+	}
 }
 
-// join puts hosts into buckets if the linker has given them too many copies of the same routes, such as HTTPRoutes without
-// hostnames. It returns the buckets and the other virtual hosts.
-func (t *table) join(hosts []*ir.VirtualHost, uses *hostUses) (joined, others []*ir.VirtualHost) {
+// join puts hosts of one size into buckets if the linker has given them too many copies of the same routes, such as HTTPRoutes
+// without hostnames. It returns the buckets and the other virtual hosts.
+func (t *table) join(hosts []*ir.VirtualHost, uses *hostUses, size hostSize) (joined, others []*ir.VirtualHost) {
 	sharing, free := minSharing, freeWeight
-	if t.config.Sources != nil { // A shard may be one of many small ones, and its routes for all hosts are in most of its hosts.
-		sharing, free = min(sharing, max(2, len(hosts)/2)), 0
+	if size == heavy {
+		sharing = minHeavySharing
 	}
-	if len(hosts) < sharing {
+	all := t.config.VirtualHosts
+	if t.config.Sources != nil { // A shard may be one of many small ones, and its routes for all hosts are in most of its hosts.
+		sharing, free = min(sharing, max(2, len(all)/2)), 0
+	}
+	if len(all) < sharing {
 		*uses = hostUses{}
 		return nil, hosts
 	}
-	uses.update(hosts, sharing)
-	if uses.total <= maxWeight(0, uses.lists)+free || !uses.mostlyCopies() {
+	uses.update(t.Layout, all, size, sharing)
+	if uses.total <= maxWeight(0, len(uses.counted))+free || !uses.mostlyCopies() {
 		uses.divided = divisionCache{}
 		return nil, hosts
 	}
 	replaced := map[*ir.VirtualHost]bool{}
-	for _, c := range t.groupByShared(uses.divideHosts()) {
-		shared := totalWeight(c.shared)
+	for _, c := range t.groupByShared(uses.divideHosts(t.Layout)) {
+		shared := t.totalWeight(c.shared)
 		if c.own+shared*len(c.hosts) <= maxWeight(c.own+shared, len(c.hosts)) {
 			continue
 		}

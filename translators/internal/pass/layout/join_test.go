@@ -23,7 +23,9 @@ func TestOnlyLongHostsWithPlainDomainsMayBeJoined(t *testing.T) {
 		"no domain":                 {&ir.VirtualHost{Routes: long}, false},
 		"as many domains as routes": {virtualHost("a b c d e f g h i j", long...), false},
 		"a prefix domain":           {virtualHost("www.*", long...), false},
-	}, func(t *testing.T, c row) { testenv.Equal(t, "result", mayJoin(c.host), c.want) })
+	}, func(t *testing.T, c row) {
+		testenv.Equal(t, "result", newTable(nil).sizeOf(c.host) != unjoinable, c.want)
+	})
 }
 
 func TestMembersOfAHost(t *testing.T) {
@@ -105,7 +107,9 @@ func TestHostsAreJoinedOnlyIfThatSavesManyCopies(t *testing.T) {
 		"most routes are not copies":   {config("c", append(hostsWith(16, 1, 80), withOwnRoutes)...), 17},
 		"a prefix domain is left over": {config("c", append(hostsWith(16, 1, 80), virtualHost("www.*", numbered("/all", 80)...))...), 1},
 	}, func(t *testing.T, c row) {
-		_, others := newTable(c.config).join(c.config.VirtualHosts, &hostUses{})
+		table := newTable(c.config)
+		_, others := table.join(c.config.VirtualHosts, &hostUses{}, light)
+		_, others = table.join(others, &hostUses{}, heavy)
 		testenv.Equal(t, "result", len(others), c.want)
 	})
 }
@@ -127,12 +131,66 @@ func TestRouteUsesCountsCopiesByHash(t *testing.T) {
 	a := route("/a")
 	closed := edited(a, func(r *ir.Route) { r.Direct = &ir.DirectResponse{Status: 503} })
 	var u routeUses
-	totals := func() []int { return []int{u.lists, u.total, u.frequent, u.copies, len(u.byHash)} }
+	totals := func() []int { return []int{u.total, u.frequent, u.copies, len(u.byHash)} }
 	other := []*ir.Route{a, closed, route("/a", exactHost("a.test"))}
 	for _, routes := range [][]*ir.Route{{a}, nil, {a}, other} {
 		u.count(routes, 1, 2, linkedHash)
 	}
-	testenv.Equal(t, "result", totals(), []int{3, 5, 1, 3, 3})
+	testenv.Equal(t, "result", totals(), []int{5, 1, 3, 3})
 	u.count(other, -1, 2, linkedHash)
-	testenv.Equal(t, "result", totals(), []int{2, 2, 1, 2, 1})
+	testenv.Equal(t, "result", totals(), []int{2, 1, 2, 1})
+}
+
+// withOrigins returns a route that takes about 400 kB.
+func withOrigins(path string) *ir.Route {
+	origins := slices.Repeat([]string{`https://.+\.customer\.example\.net`}, 200)
+	return edited(route(path), func(r *ir.Route) { r.CORS = &ir.CORS{OriginRegex: origins} })
+}
+
+func TestLargeWideRoutesHaveFewCopies(t *testing.T) {
+	t.Parallel()
+	heavyRoutes := []*ir.Route{withOrigins("/all0"), withOrigins("/all1"), withOrigins("/all2"), withOrigins("/all3")}
+	type row struct {
+		hosts int
+		wide  []*ir.Route
+		// names is the number of hosts that have the same further route.
+		names int
+	}
+	runRows(t, map[string]row{
+		"a few heavy routes":          {19, heavyRoutes, 1},
+		"one heavy route":             {100, heavyRoutes[:1], 1},
+		"a few hosts":                 {5, numbered("/all", 500), 1},
+		"routes with 15 names":        {165, numbered("/all", 200), 15},
+		"routes with 16 names":        {176, numbered("/all", 200), 16},
+		"light routes and 16 names":   {176, numbered("/all", 50), 16},
+		"two routes with 16 names":    {32, numbered("/all", 200), 16},
+		"narrower wildcards of hosts": {170, numbered("/all", 200), 17},
+	}, func(t *testing.T, c row) {
+		var hosts []*ir.VirtualHost
+		for i := range c.hosts {
+			routes := append([]*ir.Route{route(fmt.Sprint("/own", i/c.names))}, c.wide...)
+			hosts = append(hosts, virtualHost(fmt.Sprintf("h%03d.test", i), routes...))
+		}
+		if copies := len(arrangeHosts(new(Layout), hosts...)); copies > 2 {
+			t.Errorf("%d hosts have %d copies of the wide routes", c.hosts, copies)
+		}
+	})
+}
+
+func TestEditOfARouteWithSeveralNamesDividesNoOtherHost(t *testing.T) {
+	t.Parallel()
+	var l Layout
+	var hosts []*ir.VirtualHost
+	for i := range 40 {
+		hosts = append(hosts, virtualHost(fmt.Sprintf("h%03d.test", i), numbered(fmt.Sprint("/app", i/4, "/"), 100)...))
+	}
+	arrangeHosts(&l, slices.Clone(hosts)...)
+	before := l.configs["c"].heavy.divided.byHost[hosts[39]]
+	for i := range 4 {
+		hosts[i] = withRoutes(hosts[i], append(slices.Clone(hosts[i].Routes), route("/new")))
+	}
+	got := arrangeHosts(&l, hosts...)
+	testenv.Same(t, "virtual hosts", len(got), 10)
+	testenv.Same(t, "the last division", l.configs["c"].heavy.divided.byHost[hosts[39]], before)
+	testenv.Same(t, "the compared routes", len(before.shared), 0)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/routeheap"
 )
 
 // routeList is the ordered routes that several hosts select from.
@@ -50,12 +51,22 @@ type placedRoute struct {
 	stripped bool
 }
 
-// weight is the size of a route, in ordinary routes. Exceptions for other hosts can make it long.
-func weight(r *ir.Route) int { return 1 + len(r.Match.Headers)/8 }
+// weightUnit is the heap of an ordinary route with a regular expression and a guard. A route has the weight 1 up to twice that.
+const weightUnit = 3 * routeheap.Plain
 
-func totalWeight(routes []*ir.Route) (sum int) {
+// weightOf returns the size of a route, in ordinary routes. routeInfo.weight caches it.
+func weightOf(r *ir.Route) int { return max(1, routeheap.Of(r)/weightUnit) }
+
+func (l *Layout) totalWeight(routes []*ir.Route) (sum int) {
 	for _, r := range routes {
-		sum += weight(r)
+		sum += l.inspect(r).weight
+	}
+	return sum
+}
+
+func (list routeList) weight() (sum int) {
+	for _, info := range list.infos {
+		sum += info.weight
 	}
 	return sum
 }
@@ -69,12 +80,12 @@ const freeWeight = 1024
 
 // separate returns a virtual host for each member, or false if that exceeds maxWeight.
 func (l *Layout) separate(parent *ir.VirtualHost, list routeList, members []*member) ([]*ir.VirtualHost, bool) {
-	budget, hosts := maxWeight(totalWeight(list.routes), len(members))+freeWeight, make([]*ir.VirtualHost, 0, len(members))
+	budget, hosts := maxWeight(list.weight(), len(members))+freeWeight, make([]*ir.VirtualHost, 0, len(members))
 	for i := 0; i < len(members) && budget >= 0; i++ {
 		m := members[i]
 		if m.host == nil {
 			m.host = l.virtualHost(parent, list, members[i:i+1])
-			m.weight = totalWeight(m.host.Routes)
+			m.weight = l.totalWeight(m.host.Routes)
 		}
 		hosts, budget = append(hosts, m.host), budget-m.weight
 	}
@@ -84,13 +95,13 @@ func (l *Layout) separate(parent *ir.VirtualHost, list routeList, members []*mem
 // packBuckets returns as many virtual hosts as stay within maxWeight. It returns false if most routes are shared, because more
 // virtual hosts would not make requests cheaper.
 func (l *Layout) packBuckets(parent *ir.VirtualHost, list routeList, members []*member) ([]*ir.VirtualHost, bool) {
-	distinct, shared, uses := totalWeight(list.routes), 0, map[*routeGroup]int{}
+	distinct, shared, uses := list.weight(), 0, map[*routeGroup]int{}
 	for _, m := range members {
 		for _, g := range m.shared {
 			uses[g]++
 			if uses[g] == 2 {
 				for _, at := range g.positions {
-					shared += weight(list.routes[at])
+					shared += list.infos[at].weight
 				}
 			}
 		}

@@ -94,16 +94,10 @@ func portsOf(c *ir.RouteConfig) []string {
 	}
 	for _, v := range c.VirtualHosts {
 		for _, d := range v.Domains {
-			name := hostname.WithoutPort(d)
-			port := d[len(name):]
-			anyPortOfName := port == ir.AnyPort && !hostname.IsWildcard(name)
-			validPort := port == "" || isNumber(port[1:]) || anyPortOfName
-			ignoredPort := port != "" && c.IgnorePort
-			validName := d == anyHost || isPlainPattern(name)
-			if !validPort || ignoredPort || !validName {
+			if !isPlainDomain(d, c.IgnorePort) {
 				return nil
 			}
-			if !slices.Contains(ports, port) {
+			if port := d[len(hostname.WithoutPort(d)):]; !slices.Contains(ports, port) {
 				ports = append(ports, port)
 			}
 			if len(ports) > maxPorts {
@@ -112,6 +106,17 @@ func portsOf(c *ir.RouteConfig) []string {
 		}
 	}
 	return ports
+}
+
+// isPlainDomain reports whether d is "*", or a plain pattern with an optional port that requests can match.
+func isPlainDomain(d string, ignorePort bool) bool {
+	name := hostname.WithoutPort(d)
+	port := d[len(name):]
+	anyPortOfName := port == ir.AnyPort && !hostname.IsWildcard(name)
+	validPort := port == "" || isNumber(port[1:]) || anyPortOfName
+	ignoredPort := port != "" && ignorePort
+	validName := d == anyHost || isPlainPattern(name)
+	return validPort && !ignoredPort && validName
 }
 
 func (p *part) hasWider(name string) bool {

@@ -108,6 +108,9 @@ func withDomainsOf(leader *ir.VirtualHost, members []*ir.VirtualHost) *ir.Virtua
 	return v
 }
 
+// hashedConditions bounds the cost of a route that excludes hundreds of hosts, and that hundreds of other hosts have.
+const hashedConditions = 8
+
 // hashResponses is equal for the virtual hosts that can be merged, and rarely for others.
 func hashResponses(v *ir.VirtualHost, tenant string) uint64 {
 	hash := xxhash.Sum64String(tenant) + uint64(v.HTTP3Port)
@@ -115,7 +118,7 @@ func hashResponses(v *ir.VirtualHost, tenant string) uint64 {
 		for _, text := range [...]string{r.Name, string(r.Match.PathKind), r.Match.Path} {
 			hash = hash*31 + xxhash.Sum64String(text)
 		}
-		for i := range r.Match.Headers {
+		for i := range min(len(r.Match.Headers), hashedConditions) {
 			hash = hash*31 + xxhash.Sum64String(r.Match.Headers[i].Value)
 		}
 		// If the first of three listeners has a RoutePolicy, the names of the other two can still be merged.

@@ -225,16 +225,20 @@ func (t *table) groupMember(list routeList, g *routeGroup, byName map[string]*ro
 func (t *table) newMember(name string, domains []string) *member {
 	m := &member{name: name, domains: domains, selector: selector{domain: name}}
 	for _, d := range domains {
-		switch {
-		case t.config.IgnorePort:
-			m.ports = ir.AllPorts
-		case strings.Contains(d, ":"):
-			m.ports |= ir.WithPort
-		default:
-			m.ports |= ir.WithoutPort
-		}
+		m.ports |= t.portsOfDomain(d)
 	}
 	return m
+}
+
+// portsOfDomain classifies the requests that reach a domain other than "*".
+func (t *table) portsOfDomain(d string) ir.PortSet {
+	switch {
+	case t.config.IgnorePort:
+		return ir.AllPorts
+	case strings.Contains(d, ":"):
+		return ir.WithPort
+	}
+	return ir.WithoutPort
 }
 
 // ownRoutes selects the routes at the positions that can match a host with an exact name. It marks the conditions that the host's

@@ -11,49 +11,37 @@ import (
 // routeUses counts the routes of several lists by a hash.
 type routeUses struct {
 	byHash map[uint64]int
-	// total is the number of routes in the lists, frequent that of the frequent hashes, and copies that of their routes.
-	lists, total, frequent, copies int
-	// generation changes whenever a hash becomes frequent or ceases to be.
-	generation int
+	// total is the weight of the routes, frequent the number of frequent hashes, and copies the weight of their routes.
+	total, frequent, copies int
 }
 
-// count adds or removes a list. All calls must have the same hash function, and the same count from which a hash is frequent.
+// count adds or removes a list, in which each route has the weight 1. All calls must have the same hash function.
 func (u *routeUses) count(routes []*ir.Route, delta, frequent int, hashOf func(*ir.Route) uint64) {
-	if len(routes) == 0 {
-		return
+	for _, r := range routes {
+		u.add(hashOf(r), 1, delta, frequent)
 	}
+}
+
+// add adds or removes a route. A hash must always have the same weight, and the same count from which it is frequent.
+func (u *routeUses) add(hash uint64, weight, delta, frequent int) {
 	if u.byHash == nil {
 		u.byHash = map[uint64]int{}
 	}
-	u.lists, u.total = u.lists+delta, u.total+delta*len(routes)
-	for _, r := range routes {
-		hash := hashOf(r)
-		n := u.byHash[hash]
-		if n >= frequent {
-			u.copies, u.frequent = u.copies-n, u.frequent-1
-		}
-		wasFrequent := n >= frequent
-		n += delta
-		if wasFrequent != (n >= frequent) {
-			u.generation++
-		}
-		if n >= frequent {
-			u.copies, u.frequent = u.copies+n, u.frequent+1
-		}
-		u.byHash[hash] = n
-		if n == 0 {
-			delete(u.byHash, hash)
-		}
+	n := u.byHash[hash]
+	if n >= frequent {
+		u.copies -= n * weight
+		u.frequent--
 	}
-}
-
-// replace is count for a changed list. It skips the routes at the start and end that both versions have.
-func (u *routeUses) replace(old, now []*ir.Route, frequent int, hashOf func(*ir.Route) uint64) {
-	lists := u.lists - min(len(old), 1) + min(len(now), 1)
-	head, tail := ir.CommonEnds(old, now)
-	u.count(old[head:len(old)-tail], -1, frequent, hashOf)
-	u.count(now[head:len(now)-tail], 1, frequent, hashOf)
-	u.lists = lists
+	n += delta
+	if n >= frequent {
+		u.copies += n * weight
+		u.frequent++
+	}
+	u.total += delta * weight
+	u.byHash[hash] = n
+	if n == 0 {
+		delete(u.byHash, hash)
+	}
 }
 
 func (u *routeUses) mostlyCopies() bool { return 2*u.copies > u.total }
