@@ -1,0 +1,46 @@
+package endtoend
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
+)
+
+func TestHeldRequestsSurviveEditsThatMergeAndPartVirtualHosts(t *testing.T) {
+	onBothEnvoys(t, func(t *testing.T, args ...string) {
+		s := newBalancedSite(t)
+		defer s.finish()
+		route := func(name, hostnames, path, service string) string {
+			return v1Object("HTTPRoute", name, fmt.Sprintf("parentRefs: [{name: edge}], hostnames: [%s], "+
+				"rules: [{matches: [{path: {value: %s}}], backendRefs: [{name: %s, port: 80}]}]", hostnames, path, service))
+		}
+		s.base = join(s.base,
+			"{apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {name: c}, spec: {controllerName: chancery.dev/gateway-controller}}\n",
+			v1Object("Gateway", "edge", fmt.Sprintf("gatewayClassName: c, listeners: [{name: https, port: %d, protocol: HTTPS, "+
+				"tls: {certificateRefs: [{name: a}]}}]", s.port)),
+			route("web", "a.test, b.test", "/", "a"), route("slow", "a.test, b.test", "/slow", "slow"))
+		// Envoy names a merged virtual host after its first domain, so b.test has a name only while it is apart.
+		awaitParted := func(want bool) {
+			t.Helper()
+			testenv.Eventually(t, fmt.Sprint("b.test has its own virtual host: ", want), func() bool {
+				dump := s.gateway.envoy("/config_dump?resource=dynamic_route_configs")
+				return strings.Contains(dump, `"name": "b.test"`) == want
+			})
+		}
+		s.start("", args...)
+		s.await("b.test", "b.test", "/admin", 200)
+		awaitParted(false)
+
+		s.editInFlight("b.test", "b.test", join(route("admin", "b.test", "/admin", "a"), policyOn("admin", "HTTPRoute/admin", officeOnly)))
+		s.expect(map[string]int{"b.test/admin": 403, "a.test/admin": 200, "b.test/": 200})
+		awaitParted(true)
+
+		// The held request's virtual host disappears.
+		s.editInFlight("b.test", "b.test", join(route("admin", "a.test, b.test", "/admin", "a"), policyOn("admin", "HTTPRoute/admin", officeOnly)))
+		s.await("a.test", "a.test", "/admin", 403)
+		s.expect(map[string]int{"b.test/admin": 403, "a.test/": 200, "b.test/": 200})
+		awaitParted(false)
+	})
+}
