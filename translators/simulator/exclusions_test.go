@@ -148,7 +148,9 @@ func countExclusions(p *ir.Program) (count int) {
 func TestLayoutKeepsResponsesOfExcludedHosts(t *testing.T) {
 	t.Parallel()
 	var incremental layout.Layout
-	seeds, statuses, reduced := testenv.Effort(20, 100, 3000), map[uint32]int{}, 0
+	seeds := testenv.Effort(20, 100, 3000)
+	statuses := map[uint32]int{}
+	reduced := 0
 	for seed := range seeds {
 		g := &generator{Rand: rand.New(rand.NewPCG(uint64(seed), 29))}
 		original, names := g.excludingConfig("c")
@@ -162,7 +164,8 @@ func TestLayoutKeepsResponsesOfExcludedHosts(t *testing.T) {
 			for _, v := range arranged.RouteConfigs[0].VirtualHosts {
 				domains = append(domains, v.Domains...)
 			}
-			if slices.Sort(domains); len(slices.Compact(domains)) != len(domains) {
+			slices.Sort(domains)
+			if len(slices.Compact(domains)) != len(domains) {
 				t.Fatalf("seed %d, edit %d: a domain is in two virtual hosts", seed, edit)
 			}
 			if 2*countExclusions(arranged) < countExclusions(p) {
