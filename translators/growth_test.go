@@ -121,6 +121,10 @@ func growthDimensions() map[string]growingSite {
 	}
 	const fromAll = "allowedRoutes: {namespaces: {from: All}}"
 	const strip = "filters: [{type: URLRewrite, urlRewrite: {path: {type: ReplacePrefixMatch, replacePrefixMatch: /}}}]"
+	const strippingRule = "{matches: [{path: {value: /l#}}], " + strip + ", " + toWebService + "}"
+	const httpsListener = "{name: https#, port: 9443, protocol: HTTPS, hostname: tls#.shop.example.com, " +
+		"tls: {certificateRefs: [{name: cert}]}, " + fromAll + "}"
+	hostWithPort := resource("Host", "platform/port", "hostname: 'port.example.org:8080', requestPolicy: {insecure: {action: Route}}")
 	guardedPath := edgeRoute("shop/guarded#", shopWildcard, ruleAt("/guarded#")) + resource("RoutePolicy", "shop/guarded#",
 		"targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: guarded#}], ipAllow: [10.0.#.0/24]")
 	login := "targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: admin}], " +
@@ -141,7 +145,7 @@ func growthDimensions() map[string]growingSite {
 		"regular expressions":    one(edgeRoute("shop/patterns", shopWildcard, matchRule("{path: {type: RegularExpression, value: '/id#/[0-9]+'}}"))),
 		"header matches":         one(edgeRoute("shop/headers", shopWildcard, matchRule("{headers: [{name: x-variant, value: v#}]}"))),
 		"query matches":          one(edgeRoute("shop/queries", shopWildcard, matchRule("{path: {value: /q}, queryParams: [{name: to, value: 'a@#'}]}"))),
-		"stripped prefixes":      one(edgeRoute("shop/languages", shopWildcard, numberedItems(16, "{matches: [{path: {value: /l#}}], "+strip+", "+toWebService+"}"))),
+		"stripped prefixes":      one(edgeRoute("shop/languages", shopWildcard, numberedItems(16, strippingRule))),
 		"guarded paths":          each(guardedPath),
 		"identity headers":       one(edgeRoute("shop/admin", "admin.shop.example.com", ruleAt("/admin")), resource("RoutePolicy", "shop/login", login)),
 		"CORS origins":           setting("cors: {allowOrigins: [" + numberedItems(n, "'https://*.customer#.example.net'") + "]}"),
@@ -156,10 +160,10 @@ func growthDimensions() map[string]growingSite {
 		"platform paths":         one(edgeRoute("platform/pages", "", matchRule("{path: {value: /platform#}}"))),
 		"platform headers":       {gatewaySettings: []string{"responseHeaders: {set: {" + numberedItems(32, "x-platform-#: value") + "}}"}},
 		"ports":                  {listeners: eachNumber(10, "{name: http#, port: 900#, protocol: HTTP, "+fromAll+"}")},
-		"certificates":           {listeners: eachNumber(10, "{name: https#, port: 9443, protocol: HTTPS, hostname: tls#.shop.example.com, tls: {certificateRefs: [{name: cert}]}, "+fromAll+"}")},
+		"certificates":           {listeners: eachNumber(10, httpsListener)},
 		"Mappings for all hosts": each(mapping("legacy/all#", "*", "/all#/")),
 		"hosts of Mappings":      each(mapping("legacy/mapped#", "mapped#.example.org", "/")),
-		"hosts with a port":      one(resource("Host", "platform/port", "hostname: 'port.example.org:8080', requestPolicy: {insecure: {action: Route}}"), mapping("platform/port", "port.example.org:8080", "/")),
+		"hosts with a port":      one(hostWithPort, mapping("platform/port", "port.example.org:8080", "/")),
 		"Ingress hosts":          each(ingressFor("blog/site#", "site#.example.org", ingressPath("/"))),
 		"Ingress wildcards":      each(ingressFor("blog/zone#", "*.zone#.example.org", ingressPath("/"))),
 		"Ingress paths":          one(ingressFor("legacy/paths", "", numberedItems(n, ingressPath("/ingress#")))),
