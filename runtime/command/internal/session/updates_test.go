@@ -71,3 +71,22 @@ func TestStoredDefaultsOfGatewayAPI17AreNoEdit(t *testing.T) {
 		})
 	}
 }
+
+func TestDefaultClassOfAStoredIngressIsNoEdit(t *testing.T) {
+	t.Parallel()
+	ingress := func(class, host string) string {
+		return `{"apiVersion": "networking.k8s.io/v1", "kind": "Ingress", "metadata": {"name": "web", "namespace": "shop", "uid": "1"},
+			"spec": {` + class + `"rules": [{"host": "` + host + `"}]}}`
+	}
+	_, stored := decodeAlone(t, ingress(`"ingressClassName": "nginx",`, "a.test"))
+	for written, isEdit := range map[string]bool{
+		ingress("", "a.test"):                             false,
+		ingress("", "b.test"):                             true,
+		ingress(`"ingressClassName": "other",`, "a.test"): true,
+	} {
+		in := &input.Revision{}
+		in.Stored = stored
+		o, _ := decodeAlone(t, written)
+		testenv.Same(t, written+" is an edit", writeOf(in, o).IsEdit, isEdit)
+	}
+}
