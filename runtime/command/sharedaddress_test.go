@@ -111,6 +111,7 @@ func TestReviewFollowsAHostToTheEndOfItsMove(t *testing.T) {
 	maps.Copy(site, fileTexts{"base/gateway.yaml": gateway("", ""), "base/ingress.yaml": ingress(issuer), "base/route.yaml": set(issuer)})
 	const finish, lost, unrenewed = "rm base/ingress.yaml", "CH-RUN-023", "CH-RUN-024"
 	certificate := yamlObject("cert-manager.io/v1", "Certificate", "name: c, namespace: shop", "spec: {secretName: own}")
+	withIssuer := strings.Replace(gateway("", ""), "annotations: {", "annotations: {"+issuer+", ", 1)
 	redirecting := ingress(issuer + ", ingress.kubernetes.io/force-ssl-redirect: 'true'")
 	runReviews(t, site, []reviewCase{
 		{name: "same Secret", script: finish, want: []string{"Passed"}, unwanted: []string{"certificate"}},
@@ -123,6 +124,18 @@ func TestReviewFollowsAHostToTheEndOfItsMove(t *testing.T) {
 			change: fileTexts{"base/ingress.yaml": ingress(issuer)}, unwanted: []string{lost}},
 		{name: "renewal ends", base: fileTexts{"base/route.yaml": set("")}, script: finish, exit: exitErrors, // for the missing Secret
 			want: []string{"nothing renews the certificate in Secret/shop/own"}},
+		{name: "only an Ingress reads tls-acme", base: fileTexts{"base/route.yaml": set("kubernetes.io/tls-acme: 'true'")}, script: finish,
+			want: []string{"Passed", unrenewed}},
+		{name: "listener without a host name", base: fileTexts{"base/route.yaml": strings.Replace(set(issuer), "hostname: shop.test, ", "", 1),
+			"base/gateway.yaml": gateway("hostname: other.test,", "")}, script: finish, want: []string{"Passed", unrenewed}},
+		{name: "ignored listener", base: fileTexts{"base/route.yaml": set(issuer + ", cert-manager.io/ignore-tls-listeners: 'a, https'")},
+			script: finish, want: []string{"Passed", unrenewed}},
+		{name: "another ignored listener", base: fileTexts{"base/route.yaml": set(issuer + ", cert-manager.io/ignore-tls-listeners: http")},
+			script: finish, unwanted: []string{unrenewed}},
+		{name: "inherited issuer", base: fileTexts{"base/route.yaml": set(""), "base/gateway.yaml": withIssuer}, script: finish,
+			want: []string{"Passed"}, unwanted: []string{unrenewed}},
+		{name: "Gateway loses the issuer", base: fileTexts{"base/route.yaml": set(""), "base/gateway.yaml": withIssuer, "base/ingress.yaml": ""},
+			change: fileTexts{"base/gateway.yaml": gateway("", "")}, exit: exitErrors, want: []string{"nothing renews the certificate in Secret/shop/own"}},
 		{name: "a Certificate renews", base: fileTexts{"base/route.yaml": set("") + certificate}, script: finish, unwanted: []string{unrenewed}},
 		{name: "lost allowlist", base: fileTexts{"base/ingress.yaml": ingress("chancery.dev/route-policies: p"), "base/p.yaml": policy("ipAllow: [192.0.2.0/24]")},
 			script: finish, exit: exitErrors, want: []string{"access widens"}},

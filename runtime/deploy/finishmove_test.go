@@ -34,6 +34,7 @@ func TestHostMovesToHTTPRoutesUnderTraffic(t *testing.T) {
 	cluster := kubetest.Dedicated(t)
 	client := kubetest.NewClient(t, cluster.Config())
 	client.Apply(kubetest.GatewayAPI(t, "gatewayclasses", "gateways", "httproutes", "listenersets"))
+	client.Apply(fmt.Sprintf(schemalessCRD, "certificates", "Certificate", "cert-manager.io"))
 	check := func(_ any, err error) {
 		t.Helper()
 		if err != nil {

@@ -54,9 +54,9 @@ func usedReferences(s *snapshot.Snapshot) (used map[snapshot.Ref]bool, requested
 	used = map[snapshot.Ref]bool{}
 	for _, kind := range secretUsers {
 		for o := range s.List(kind) {
-			a := o.Annotations
-			issued := o.Source.Position.File != "" && o.Group != snapshot.EmissaryGroup &&
-				(a["cert-manager.io/issuer"] != "" || a["cert-manager.io/cluster-issuer"] != "" || a["kubernetes.io/tls-acme"] == "true")
+			// This is more lenient than issuedSecrets, because a Secret that cert-manager skips may come from elsewhere.
+			asksForCertificates := hasIssuer(s, o) || asksForACME(o)
+			issued := asksForCertificates && o.Source.Position.File != "" && o.Group != snapshot.EmissaryGroup
 			for _, r := range references.ListenerCAs(s, o) {
 				used[r.To] = r.To.GroupKind() == snapshot.KindSecret || r.To.GroupKind() == snapshot.KindConfigMap
 			}

@@ -1,8 +1,6 @@
 package assume
 
 import (
-	"slices"
-
 	"github.com/chancery-gateway/chancery/runtime/internal/input/objects"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/references"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -12,8 +10,11 @@ import (
 
 var codeNotRenewed = snapshot.Notice.Code("CH-RUN-024", "An edit would end the renewal of a certificate",
 	"The change removes the last object that supplies a Secret in use, such as an Ingress with cert-manager's annotation. "+
+		"cert-manager reads kubernetes.io/tls-acme only on an Ingress, and skips a listener that has no hostname or is listed in "+
+		"cert-manager.io/ignore-tls-listeners. A ListenerSet without an issuer has that of its Gateway. "+
 		"The Secret usually stays, and is served until it expires. Only `chancery review` reports this.",
-	"Put cert-manager's annotation on the ListenerSet or Gateway that uses the Secret, or add a Certificate. If another repository has one, pass it with --with.")
+	"Add a Certificate, or give the ListenerSet or Gateway the annotation cert-manager.io/cluster-issuer, and its listener a hostname and "+
+		"no entry in cert-manager.io/ignore-tls-listeners. If another repository has a supplier, pass it with --with.")
 
 // EndedRenewals returns a warning for each certificate of the program whose Secret had a supplier in the previous revision, and
 // has none in r.
@@ -55,9 +56,9 @@ func (r *Revision) EndedRenewals(previous *Revision, served *ir.Program) (found 
 
 // suppliedIn returns the Secrets that a controller writes for an object of the snapshot.
 func suppliedIn(s *snapshot.Snapshot) map[snapshot.Ref]bool {
-	used, requested := usedReferences(s)
-	supplied := map[snapshot.Ref]bool{}
-	for _, d := range slices.Concat(requested, suppliedSecrets(s, used)) {
+	used, _ := usedReferences(s)
+	supplied := issuedSecrets(s)
+	for _, d := range suppliedSecrets(s, used) {
 		supplied[d.Object] = true
 	}
 	return supplied
