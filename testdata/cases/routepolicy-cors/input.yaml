@@ -1,4 +1,4 @@
-# Each rule allows its own origins.
+# Each rule allows its own origins. Only a leading "*." matches dots.
 {apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {name: chancery}, spec: {controllerName: chancery.dev/gateway-controller}}
 ---
 apiVersion: gateway.networking.k8s.io/v1
@@ -33,4 +33,4 @@ kind: RoutePolicy
 metadata: {name: b, namespace: shop}
 spec:
   targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: web, sectionName: b}]
-  cors: {allowOrigins: ["https://*.b.test"], exposeHeaders: [x-total]}
+  cors: {allowOrigins: ["https://*.b.test", "https://pr-*.c.test"], exposeHeaders: [x-total]}

@@ -11,7 +11,12 @@ import (
 var defaultPorts = map[string]string{"http": ":80", "https": ":443"}
 
 // AddOrigin allows an origin. "*" alone is any origin. In a host, it stands for one or more characters.
-func AddOrigin(c *ir.CORS, origin string) {
+func AddOrigin(c *ir.CORS, origin string) { add(c, origin, "[^:/]+") }
+
+// AddLabelPattern allows an origin such as "https://pr-*.example.com", whose "*" stands for one or more characters of one label.
+func AddLabelPattern(c *ir.CORS, origin string) { add(c, origin, "[a-z0-9_-]+") }
+
+func add(c *ir.CORS, origin, wildcard string) {
 	// Browsers send an origin in lower case and without the default port.
 	origin = strings.ToLower(origin)
 	scheme, _, _ := strings.Cut(origin, ":")
@@ -19,6 +24,6 @@ func AddOrigin(c *ir.CORS, origin string) {
 	if origin == "*" || !strings.Contains(origin, "*") {
 		c.Origins = append(c.Origins, origin)
 	} else {
-		c.OriginRegex = append(c.OriginRegex, strings.ReplaceAll(regexp.QuoteMeta(origin), `\*`, "[^:/]+"))
+		c.OriginRegex = append(c.OriginRegex, strings.ReplaceAll(regexp.QuoteMeta(origin), `\*`, wildcard))
 	}
 }

@@ -19,6 +19,10 @@ import (
 // validOrigin matches "*", or a scheme and a host with an optional wildcard and port.
 var validOrigin = regexp.MustCompile(`(?i)^(\*|[a-z][a-z0-9+.-]*://(\*|(\*\.)?[a-z0-9_-]+(\.[a-z0-9_-]+)*|\[[0-9a-f:]+\])(:[0-9]{1,5})?)$`)
 
+// labelPattern matches an origin with a wildcard inside its first label. Two fixed labels must follow, because anyone could register
+// a match of "https://shop-*.com".
+var labelPattern = regexp.MustCompile(`(?i)^[a-z][a-z0-9+.-]*://[a-z0-9_-]*\*[a-z0-9_-]*(\.[a-z0-9_-]+){2,}(:[0-9]{1,5})?$`)
+
 // maxWildcardOrigin keeps the regular expression for an origin within Envoy's default program size.
 const maxWildcardOrigin = 150
 
@@ -27,10 +31,14 @@ func corsPolicy(t policyfield.Checker, path string, c *v1alpha1.CORS) *ir.CORS {
 	out := &ir.CORS{KeepPreflights: true}
 	t.Require(path+".allowOrigins", c.AllowOrigins != nil)
 	policyfield.Each(t, path+".allowOrigins", c.AllowOrigins, func(path, origin string) string {
-		if validOrigin.MatchString(origin) && (len(origin) <= maxWildcardOrigin || !strings.Contains(origin, "*")) {
+		fits := len(origin) <= maxWildcardOrigin || !strings.Contains(origin, "*")
+		switch {
+		case fits && validOrigin.MatchString(origin): // This includes a leading "*.", which also matches several labels.
 			cors.AddOrigin(out, origin)
-		} else {
-			const help = `use a value such as https://shop.example.com, https://*.example.com or "*", without a path`
+		case fits && labelPattern.MatchString(origin):
+			cors.AddLabelPattern(out, origin)
+		default:
+			const help = `use a value such as https://shop.example.com, https://*.example.com, https://pr-*.example.com or "*", without a path`
 			t.Omitted(path, fmt.Sprintf("%q is not a valid origin", origin), policyfield.EntryHelp(path, origin, help))
 		}
 		return origin

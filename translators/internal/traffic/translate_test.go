@@ -71,6 +71,8 @@ func TestTranslateReportsInvalidValues(t *testing.T) {
 		{"long header", "requestHeaders: {set: {x-a: " + strings.Repeat("a", 16382) + "}}", "spec.requestHeaders.set.x-a: the header is longer than 16384 bytes"},
 		{"supported variables", `requestHeaders: {set: {x-a: "100%% %REQ(X-Request-ID)% %PROTOCOL% %DOWNSTREAM_PEER_SUBJECT%"}}`, ""},
 		{"credential variable", `responseHeaders: {set: {x-a: "%REQ(cookie)%"}}`, `spec.responseHeaders.set.x-a: "%REQ(cookie)%" is not a supported variable`},
+		{"pattern before one label", `cors: {allowOrigins: ["https://a-*.test"]}`, `spec.cors.allowOrigins[0]: "https://a-*.test" is not a valid origin`},
+		{"pattern in the second label", `cors: {allowOrigins: ["https://a.*.b.test"]}`, `spec.cors.allowOrigins[0]: "https://a.*.b.test" is not a valid origin`},
 		{"origin with a path", `cors: {allowOrigins: ["https://a.test/"]}`, `spec.cors.allowOrigins[0]: "https://a.test/" is not a valid origin`},
 		{"long exact origin", fmt.Sprintf(`cors: {allowOrigins: ["https://%s"]}`, longHost), ""},
 		{"all headers with credentials", `cors: {allowOrigins: ["https://a.test"], allowCredentials: true, exposeHeaders: ["*"]}`,
