@@ -132,6 +132,8 @@ var descriptions = map[string]map[string]string{
 		"oidc.scopes":               "Scopes to request in addition to openid. The default is none.",
 		"oidc.redirectPath":         "Path of the callback. The default is /oauth2/callback below the route's path prefix.",
 		"oidc.logoutPath":           "Path that ends the session. The default is /oauth2/logout below the route's path prefix.",
+		"oidc.postLogoutRedirectUrl": "The browser's address after a logout: a URL, or a path on the request's host. The provider's " +
+			"logout endpoint gets it as post_logout_redirect_uri. The default is /.",
 		"oidc.forwardAccessToken": "Sends the access token to the backend as a bearer token. Without jwt, Envoy first " +
 			"removes the client's Authorization header, so a bearer token alone gets the redirect to the provider. The " +
 			"default is false.",
@@ -345,7 +347,7 @@ var descriptions = map[string]map[string]string{
 		"cors": "Answers preflight requests before authentication, and adds CORS headers to responses. As with a route's " +
 			"own CORS setting, Envoy echoes an allowed origin, and adds Origin to the backend's Vary. A preflight gets 200 " +
 			"without Vary. It lacks the values of a request's headers, so if a rule matches on headers, give the wider rule cors too.",
-		"cors.allowOrigins":     "Origins to allow, such as https://shop.example.com, https://*.example.com or *.",
+		"cors.allowOrigins":     "Origins to allow, such as https://shop.example.com, https://*.example.com, https://pr-*.example.com or *.",
 		"cors.allowMethods":     "Methods to allow, or *. By default, browsers allow GET, HEAD and POST.",
 		"cors.allowHeaders":     "Request headers to allow, or *. By default, browsers allow only the CORS-safelisted headers.",
 		"cors.exposeHeaders":    "Response headers that scripts may read. By default, browsers expose only the CORS-safelisted headers.",

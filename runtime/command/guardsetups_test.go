@@ -196,7 +196,7 @@ func guardSetups(t *testing.T) map[string]guardSetup {
 		"jwt with server": guard("jwt: {providers: [{" + provider + ", remoteJwks: {url: 'https://id.test/keys', " + ca + "}}]}"),
 		"jwt with issuer": guard("jwt: {providers: [{" + provider + ", " + ca + "}]}"),
 		"oidc": guard("oidc: {" + login + "token: {url: 'https://id.test/t', " + ca + "}, endSessionUrl: 'https://id.test/e', scopes: [email], " +
-			"redirectPath: /back, logoutPath: /out, forwardAccessToken: false, cookieDomain: a.test, idToken: {issuer: a, " + inline + ", " + claims + "}}"),
+			"redirectPath: /back, logoutPath: /out, postLogoutRedirectUrl: /bye, forwardAccessToken: false, cookieDomain: a.test, idToken: {issuer: a, " + inline + ", " + claims + "}}"),
 		"oidc with Secret": guard("oidc: {" + login + "token: {url: 'https://id.test/t'}, idToken: {issuer: a, jwksSecretRef: {name: keys}}}"),
 		"oidc with server": guard("oidc: {" + login + "token: {url: 'https://id.test/t'}, idToken: {issuer: a, remoteJwks: {url: 'https://keys.test/a', " + ca + "}}}"),
 		"oidc with issuer": guard("oidc: {clientId: a, clientSecretRef: {name: keys}, issuer: 'https://id.test/a', " + ca + "}"),

@@ -121,6 +121,8 @@ type OIDC struct {
 	ClientSecretBasic bool `json:"clientSecretBasic,omitempty"`
 	// Discovery supplies those of AuthorizationURL, Token.URL and EndSessionURL that are empty.
 	Discovery *OIDCDiscovery `json:"discovery,omitempty"`
+	// PostLogoutRedirectURL is the browser's address after a logout: a URL, or a path on the request's host. The default is "/".
+	PostLogoutRedirectURL string `json:"postLogoutRedirectUrl,omitempty"`
 }
 
 // Tokens returns the providers of IDToken and then those of Bearer.

@@ -240,6 +240,8 @@ type OIDC struct {
 	// Issuer supplies the missing URLs by discovery, and is the default issuer of IDToken. CASecretRef verifies its server.
 	Issuer      string     `json:"issuer,omitempty"`
 	CASecretRef *SecretRef `json:"caSecretRef,omitempty"`
+	// PostLogoutRedirectURL is a URL, or a path on the request's host.
+	PostLogoutRedirectURL string `json:"postLogoutRedirectUrl,omitempty"`
 }
 
 // IDToken verifies the ID token of a session, whose audience must be the client. The fields are those of JWTProvider.

@@ -43,6 +43,7 @@ func (t *translation) oidc(path string, c *v1alpha1.OIDC) {
 	if c.EndSessionURL != "" {
 		login.EndSessionURL = t.browserURL(path+".endSessionUrl", c.EndSessionURL, endSessionParameters)
 	}
+	login.PostLogoutRedirectURL = policyfield.Optional(t.urlOrPath, path+".postLogoutRedirectUrl", c.PostLogoutRedirectURL)
 	t.checkLoginPaths(path, login)
 	usesCA := login.Discovery != nil
 	if id := c.IDToken; id != nil {
@@ -126,6 +127,14 @@ func (t *translation) browserURL(path, address string, reserved []string) string
 		}
 	}
 	return address
+}
+
+// urlOrPath validates an absolute URL, or a path on the request's host.
+func (t *translation) urlOrPath(path, address string) string {
+	if strings.HasPrefix(address, "/") {
+		return t.Text(path, address)
+	}
+	return t.AbsoluteURL(path, address)
 }
 
 // checkLoginPaths reports the paths that no request can match. Without its callback, a login never succeeds.

@@ -928,7 +928,7 @@ spec:
                         type: string
                       type: array
                     allowOrigins:
-                      description: Origins to allow, such as https://shop.example.com, https://*.example.com or *.
+                      description: Origins to allow, such as https://shop.example.com, https://*.example.com, https://pr-*.example.com or *.
                       items:
                         type: string
                       type: array
@@ -1488,6 +1488,10 @@ spec:
                       type: string
                     logoutPath:
                       description: Path that ends the session. The default is /oauth2/logout below the route's path prefix.
+                      nullable: true
+                      type: string
+                    postLogoutRedirectUrl:
+                      description: 'The browser''s address after a logout: a URL, or a path on the request''s host. The provider''s logout endpoint gets it as post_logout_redirect_uri. The default is /.'
                       nullable: true
                       type: string
                     redirectPath:

@@ -41,7 +41,7 @@ var publicFields = map[string]string{
 	"ErrorResponse": "File ContentType From", "AddressRange": "Prefix", "AddressRules": "Closed", "RestrictedPaths": "Prefixes",
 	"LocalRateLimit": "PerHeader Target", "Service": "URL", "SecretRef": "Namespace Name Key", "JWTProvider": "Issuer Audiences",
 	"CredentialSource": "Header Prefix Query Cookie", "RequiredClaim": "Name Values", "ClaimHeader": "Claim Header",
-	"OIDC": "AuthorizationURL EndSessionURL ClientID Scopes RedirectPath LogoutPath CookieDomain", "APIKey": "ClientHeader",
+	"OIDC": "AuthorizationURL EndSessionURL PostLogoutRedirectURL ClientID Scopes RedirectPath LogoutPath CookieDomain", "APIKey": "ClientHeader",
 	"BasicAuth": "Realm UserHeader", "ExternalAuth": "PathPrefix SignInURL RequestHeaders ResponseHeaders", "IdentityCondition": "Name",
 	"Ref": "Kind Namespace Name", "SessionPersistence": "Cookie Header Path Attributes HTTPSAttributes", "ReservedHeaders": "Names",
 	"Feature":      "AwaitedLists",

@@ -207,6 +207,7 @@ var fields = map[string]field{
 	"OIDCDiscovery.Issuer":        {name: inline},
 	"OIDC.AuthorizationURL":       {form: pathOrURL},
 	"OIDC.EndSessionURL":          {form: pathOrURL},
+	"OIDC.PostLogoutRedirectURL":  {form: pathOrURL},
 	"OIDC.ClientSecret":           {name: "clientSecretRef"},
 	"OIDC.ClientSecretBasic":      {name: "clientAuthentication", words: map[string]string{"true": "Basic"}},
 	"OIDC.CookieSecret":           {name: "cookieSecretRef"},

@@ -38,8 +38,11 @@ func (c *client) checkSession(f *ir.Feature, m *ir.Match) *response {
 	case c.path == logout && f.OIDC.Discovery != nil && f.OIDC.EndSessionURL == "":
 		return &response{status: http.StatusFound, unknown: unknownLocation, reason: "the logout URL comes from OIDC discovery"}
 	case c.path == logout:
-		home := c.request.Scheme + "://" + c.request.Host + "/"
-		return &response{status: http.StatusFound, location: cmp.Or(f.OIDC.EndSessionURL, home), reason: "the login's logout path"}
+		address := cmp.Or(f.OIDC.EndSessionURL, f.OIDC.PostLogoutRedirectURL, "/")
+		if strings.HasPrefix(address, "/") {
+			address = c.request.Scheme + "://" + c.request.Host + address
+		}
+		return &response{status: http.StatusFound, location: address, reason: "the login's logout path"}
 	case c.path == callback:
 		return &response{status: http.StatusUnauthorized, rejectedBy: "oidc", reason: "the login's callback needs a code from the provider"}
 	case c.identity != nil:

@@ -182,7 +182,8 @@ func headerPrefix(name, prefix string) *routev3.HeaderMatcher {
 //go:embed oidc.lua
 var oidcScript []byte
 
-// logoutScript corrects the redirect to a logout URL that has a query.
+// logoutScript corrects the redirect to a logout URL that has a query, and sets the address after a logout. Envoy's own field for
+// that address needs a logout URL and a recent version.
 //
 //go:embed oidclogout.lua
 var logoutScript []byte
@@ -199,10 +200,14 @@ func addOIDCScript(b *featureBuilder, c *ir.OIDC, suffix string) {
 	if c.CookieDomain != "" {
 		attributes = "; domain=" + c.CookieDomain
 	}
-	settings, err := structpb.NewStruct(map[string]any{
+	values := map[string]any{
 		"id": b.ID, "suffix": suffix, "access_token": accessToken, "bearer": len(c.Bearer) > 0, "id_token": len(c.IDToken) > 0,
 		"cookie_attributes": attributes, "end_session": normalURL(c.EndSessionURL), "skip_list": b.skip.id,
-	})
+	}
+	if c.PostLogoutRedirectURL != "" {
+		values["after_logout"] = normalURL(c.PostLogoutRedirectURL)
+	}
+	settings, err := structpb.NewStruct(values)
 	if err != nil {
 		b.invalid("", "%v", err)
 	}
@@ -212,7 +217,7 @@ func addOIDCScript(b *featureBuilder, c *ir.OIDC, suffix string) {
 		})
 	}
 	switch {
-	case !strings.Contains(c.EndSessionURL, "?"):
+	case !strings.Contains(c.EndSessionURL, "?") && c.PostLogoutRedirectURL == "":
 		add(orderLogin, oidcScript)
 	case b.Older:
 		add(orderLogin, slices.Concat(oidcScript, logoutScript))

@@ -87,7 +87,7 @@ func (p *pass) checkLoginPaths(l *attachedList) {
 			}
 			redirect, logout := f.OIDC.Paths(&r.Match)
 			check("redirectPath", f.OIDC.RedirectPath, redirect)
-			if f.OIDC.LogoutPath != "" || f.OIDC.EndSessionURL != "" {
+			if f.OIDC.LogoutPath != "" || f.OIDC.EndSessionURL != "" || f.OIDC.PostLogoutRedirectURL != "" {
 				check("logoutPath", f.OIDC.LogoutPath, logout)
 			}
 		}
