@@ -28,6 +28,11 @@ func Listeners(o *snapshot.Object) []gateway.Listener {
 	return nil
 }
 
+// IsStreamListener reports whether a listener has the protocol TCP, TLS or UDP, and so forwards its traffic without reading HTTP.
+func IsStreamListener(l gateway.Listener) bool {
+	return l.Protocol == gateway.TCPProtocolType || l.Protocol == gateway.TLSProtocolType || l.Protocol == gateway.UDPProtocolType
+}
+
 // GatewayOf returns the parent that a ListenerSet names, and whether that is a Gateway. Other objects and nil have no parent.
 func GatewayOf(o *snapshot.Object) (parent snapshot.Ref, isGateway bool) {
 	if o == nil {

@@ -56,7 +56,7 @@ type chainBody struct {
 
 // listener emits one listener: its head, followed by its valid filter chains.
 func (e *Emitter) listener(l *ir.Listener, old *cachedResource[ir.Listener]) *cachedResource[ir.Listener] {
-	if proxiesDatagrams(l) {
+	if l.ProxiesDatagrams() {
 		return e.datagramListener(l, old)
 	}
 	head, headHash, id, f := e.listenerHead(l, old)

@@ -46,7 +46,7 @@ func (e *Emitter) Degraded(p *ir.Program) (d Degraded) {
 	}
 	for _, l := range p.Listeners {
 		// A UDP proxy serves its chain through a listener filter.
-		if emitted := e.chains.listeners[l.Name]; len(emitted) < len(l.Chains) && !proxiesDatagrams(l) {
+		if emitted := e.chains.listeners[l.Name]; len(emitted) < len(l.Chains) && !l.ProxiesDatagrams() {
 			for _, c := range l.Chains {
 				if !slices.Contains(emitted, e.chains.chains[c]) {
 					d.OmittedChains = append(d.OmittedChains, c)

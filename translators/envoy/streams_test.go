@@ -55,14 +55,14 @@ func TestUDPProxyGivesEachClusterItsShareOfTheHash(t *testing.T) {
 	}
 }
 
-func TestUDPListenerWithAGuardIsOmitted(t *testing.T) {
+func TestUDPListenerWithAnotherGuardThanAListIsOmitted(t *testing.T) {
 	t.Parallel()
 	prog, e := streamProgram(true, "a"), NewEmitter(Options{})
-	prog.Listeners[0].Chains[0].TCP.Features = featureRoute(t, "", denyOneClient).Features
+	prog.Listeners[0].Chains[0].TCP.Features = []*ir.Feature{{BasicAuth: &ir.BasicAuth{}}}
 	for _, clusters := range [][]*ir.Cluster{prog.Clusters, prog.Clusters[:1]} {
 		prog.Clusters = clusters
 		out := e.Emit(prog)
-		checkMessages(t, out, `listener "stream" is omitted: udp_proxy: a UDP listener cannot have features`)
+		checkMessages(t, out, `listener "stream" is omitted: udp_proxy: a feature of a UDP listener must be a list of address ranges`)
 		if len(out.Resources[ir.TypeListener]) > 0 {
 			t.Error("the listener is served without its guard")
 		}

@@ -14,28 +14,22 @@ import (
 
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // maxDatagramBytes covers jumbo frames and EDNS responses. Envoy's default drops datagrams above 1,500 bytes.
 const maxDatagramBytes = 9000
 
-// proxiesDatagrams reports whether a listener forwards UDP instead of serving HTTP/3.
-func proxiesDatagrams(l *ir.Listener) bool {
-	return l.UDP && len(l.Chains) == 1 && l.Chains[0].TCP != nil
-}
-
 // datagramListener emits a listener that has a UDP proxy filter and no filter chains.
 func (e *Emitter) datagramListener(l *ir.Listener, old *cachedResource[ir.Listener]) *cachedResource[ir.Listener] {
 	var f checks.Errors
 	chain := l.Chains[0]
-	if len(chain.TCP.Features) > 0 {
-		f.Add(checks.CodeValue, "udp_proxy", "a UDP listener cannot have features")
-	}
+	routes := datagramMatcher(chain.TCP.Clusters, e.clusters.usable.has, &f)
 	socket := &corev3.UdpSocketConfig{MaxRxDatagramSize: wrapperspb.UInt64(maxDatagramBytes)}
 	proxy := &udpv3.UdpProxyConfig{
 		StatPrefix:           chain.TCP.StatPrefix,
-		RouteSpecifier:       &udpv3.UdpProxyConfig_Matcher{Matcher: datagramMatcher(chain.TCP.Clusters, e.clusters.usable.has, &f)},
+		RouteSpecifier:       &udpv3.UdpProxyConfig_Matcher{Matcher: guardDatagrams(routes, chain.TCP.Features, &f)},
 		UpstreamSocketConfig: socket,
 	}
 	if e.attributionLog {
@@ -56,6 +50,41 @@ func (e *Emitter) datagramListener(l *ir.Listener, old *cachedResource[ir.Listen
 	}
 	e.units.Listeners++
 	return newCachedResource[ir.Listener](e, ir.TypeListener, ir.UnitListener, l.Name, value, checks.SortOrigins(l.Origins, chain.Origins), f)
+}
+
+// guardDatagrams applies the routes only to the clients that pass all IP lists. The UDP proxy has no RBAC filter, but it drops a
+// datagram that matches nothing.
+func guardDatagrams(routes *xdsmatcherv3.Matcher, lists []*ir.Feature, f *checks.Errors) *xdsmatcherv3.Matcher {
+	var conditions []*build.Condition
+	for _, list := range lists {
+		_, config := list.Config()
+		rules, isList := config.(*ir.AddressRules)
+		if !isList || rules.Closed != "" || len(rules.Allow)+len(rules.Deny) == 0 {
+			f.Add(checks.CodeValue, "udp_proxy", "a feature of a UDP listener must be a list of address ranges")
+			continue
+		}
+		if len(rules.Allow) > 0 {
+			conditions = append(conditions, sourceIn(rules.Allow, f))
+		}
+		if len(rules.Deny) > 0 {
+			conditions = append(conditions, build.Negation(sourceIn(rules.Deny, f)))
+		}
+	}
+	if len(conditions) == 0 {
+		return routes
+	}
+	permitted := &build.FieldMatcher{Predicate: build.Conjunction(conditions), OnMatch: build.Nested(routes)}
+	return build.FirstMatch(nil, permitted).GetMatcher()
+}
+
+func sourceIn(ranges []ir.AddressRange, f *checks.Errors) *build.Condition {
+	var encoded []*corev3.CidrRange
+	for _, r := range ranges {
+		if cidr := guards.CIDRRange("udp_proxy.matcher", r, f); cidr != nil {
+			encoded = append(encoded, cidr)
+		}
+	}
+	return build.When(build.SourceInRanges(encoded), nil).Predicate
 }
 
 // datagramMatcher selects a cluster by weight. The UDP proxy has no weighted clusters, so each target gets a range of the

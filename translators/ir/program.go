@@ -142,6 +142,11 @@ type FilterChain struct {
 	Sources *Sources `json:"-"`
 }
 
+// ProxiesDatagrams reports whether the listener forwards UDP instead of serving HTTP/3.
+func (l *Listener) ProxiesDatagrams() bool {
+	return l.UDP && len(l.Chains) == 1 && l.Chains[0].TCP != nil
+}
+
 // RouteOrigins returns the routes of a TCP chain of the listener. They follow the object that opens the port, which may be a
 // TCPMapping for another server name.
 func (c *FilterChain) RouteOrigins(l *Listener) []Origin {
@@ -323,7 +328,7 @@ type TCPChain struct {
 	// timeout.
 	IdleTimeoutMillis *int64      `json:"idleTimeoutMillis,omitempty"`
 	AccessLogs        []AccessLog `json:"accessLogs,omitempty"`
-	// Features are address rules that a connection must all pass. A UDP listener cannot have any.
+	// Features are address rules that a connection must all pass. On a UDP listener, so must each datagram.
 	Features []*Feature `json:"features,omitempty"`
 	// Listener names the listener of the Gateway or ListenerSet that is the first origin of the chain.
 	Listener string `json:"-"`

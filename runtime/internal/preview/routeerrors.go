@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	gw "sigs.k8s.io/gateway-api/apis/v1"
-
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/hostnames"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
@@ -121,8 +119,7 @@ func (r *Result) isOfOtherListener(d snapshot.Diagnostic, parent ir.ParentRef, r
 		hasOtherPort := parent.Port != 0 && parent.Port != l.Port
 		hasOtherHost := l.Hostname != nil && !hostnames.Overlap([]string{string(*l.Hostname)}, hostnames.Of(route))
 		isHTTPRoute := route.GroupKind() == api.KindHTTPRoute || route.GroupKind() == api.KindGRPCRoute
-		isStream := slices.Contains([]gw.ProtocolType{gw.TCPProtocolType, gw.TLSProtocolType, gw.UDPProtocolType}, l.Protocol)
-		return hasOtherName || hasOtherPort || hasOtherHost || isHTTPRoute == isStream
+		return hasOtherName || hasOtherPort || hasOtherHost || isHTTPRoute == api.IsStreamListener(l)
 	}
 	return false
 }

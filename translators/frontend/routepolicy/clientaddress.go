@@ -84,6 +84,9 @@ func proxiedHTTPPlaces(p *ir.Program) map[routePlace]bool {
 func proxiedStreamPlaces(p *ir.Program) map[routePlace]bool {
 	places := map[routePlace]bool{}
 	for _, l := range p.Listeners {
+		if l.UDP {
+			continue // Datagrams have no PROXY header.
+		}
 		for _, c := range l.Chains {
 			if c.TCP != nil && len(c.TCP.Features) > 0 && !l.ProxyProtocol {
 				places[streamPlace(l, c)] = true

@@ -17,7 +17,9 @@ import (
 )
 
 var (
-	foreignTargetKinds = []snapshot.GroupKind{api.KindGateway, api.KindListenerSet, api.KindHTTPRoute, api.KindGRPCRoute, api.KindTCPRoute, api.KindTLSRoute}
+	foreignTargetKinds = []snapshot.GroupKind{
+		api.KindGateway, api.KindListenerSet, api.KindHTTPRoute, api.KindGRPCRoute, api.KindTCPRoute, api.KindTLSRoute, api.KindUDPRoute,
+	}
 	// gatewayPodLabels name the Gateway of a pod, so an Istio selector with one of them targets that Gateway.
 	gatewayPodLabels = []string{"gateway.networking.k8s.io/gateway-name", "istio.io/gateway-name"}
 )

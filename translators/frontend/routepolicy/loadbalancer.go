@@ -83,8 +83,9 @@ func (f *FrontEnd) BalancerWarnings(s *snapshot.Snapshot, p *ir.Program) (warnin
 				" has the loadBalancerClass " + service.Class + ", so its address is public"
 			warn(owner, codePublicClass, message, codePublicClass.Cure)
 		}
-		message, help := hiddenAddress(service, e.ExternalTrafficPolicy)
-		if message == "" || port.ProxyProtocol || port.UDP {
+		message, help := hiddenAddress(service, e.ExternalTrafficPolicy, port.UDP)
+		isHTTP3 := port.UDP && !port.ProxiesDatagrams() // Its TCP port has the same routes.
+		if message == "" || port.ProxyProtocol || isHTTP3 {
 			continue
 		}
 		for _, ref := range parentsGuardedByPeer(port, p) {
@@ -95,20 +96,25 @@ func (f *FrontEnd) BalancerWarnings(s *snapshot.Snapshot, p *ir.Program) (warnin
 }
 
 // hiddenAddress returns why a load balancer hides the client's address and how to keep it, or "".
-func hiddenAddress(service balancer.Service, trafficPolicy string) (message, help string) {
+func hiddenAddress(service balancer.Service, trafficPolicy string, udp bool) (message, help string) {
 	const seesBalancer = ", so the address guards of its routes may see the load balancer instead of the client"
 	const proxyProtocol = "turn on the PROXY protocol in both the load balancer and the Gateway's client settings"
+	const seesNode = "its load balancer has externalTrafficPolicy: Cluster, so the address guards of its routes may see a node instead of the client"
+	const setLocal = "ask the platform team to set the chart value service.externalTrafficPolicy to Local"
+	passesNodes := trafficPolicy != "Local" && !service.TargetsPods()
 	switch {
+	case udp && passesNodes:
+		return seesNode, setLocal
+	case udp:
+		// The other cases concern only TCP.
 	case service.ReplacesAddressInNLB():
 		return "its AWS load balancer lacks preserve_client_ip.enabled=true" + seesBalancer,
 			"add that attribute to the annotation service.beta.kubernetes.io/aws-load-balancer-target-group-attributes, or " + proxyProtocol
 	case service.IsClassicELB():
 		return "its Service has AWS's annotations but selects no Network Load Balancer" + seesBalancer,
 			"use a Network Load Balancer, or " + proxyProtocol
-	case trafficPolicy != "Local" && !service.TargetsPods():
-		return "its load balancer has externalTrafficPolicy: Cluster, so the address guards of its routes may see a node instead of the client",
-			"ask the platform team to set the chart value service.externalTrafficPolicy to Local, or give the Gateway the client setting " +
-				"trustedProxies or proxyProtocol"
+	case passesNodes:
+		return seesNode, setLocal + ", or give the Gateway the client setting trustedProxies or proxyProtocol"
 	}
 	return "", ""
 }

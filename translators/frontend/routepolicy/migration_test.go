@@ -292,6 +292,9 @@ func TestLoadBalancerThatHidesTheClientIsReported(t *testing.T) {
 	hiding := mainService("type: LoadBalancer")
 	http := edge(httpListener, "")
 	tcp := edge(tcpListener, "")
+	udp := edge("{name: udp, port: 53, protocol: UDP}", "") + withSpec("v1", "Service", "dns", "ports: [{port: 53, protocol: UDP}]") +
+		withSpec(gatewayAPI, "UDPRoute", "web", "parentRefs: [{name: edge}], rules: [{backendRefs: [{name: dns, port: 53}]}]") +
+		routePolicy(onRoute("UDPRoute")+allowList)
 	onAWS := func(policy string, annotations ...string) string {
 		metadata := "annotations: {service.beta.kubernetes.io/aws-load-balancer-" + strings.Join(annotations, ", service.beta.kubernetes.io/aws-load-balancer-") + "}, labels:"
 		return strings.Replace(mainService("type: LoadBalancer, externalTrafficPolicy: "+policy), "labels:", metadata, 1) + http + guardedRoute("HTTPRoute", allowList)
@@ -311,6 +314,7 @@ func TestLoadBalancerThatHidesTheClientIsReported(t *testing.T) {
 		{"local policy", mainService("type: LoadBalancer, externalTrafficPolicy: Local") + http + guardedRoute("HTTPRoute", allowList), ""},
 		{"trusted proxy", hiding + edgeWithSettings(httpListener, "trustedProxies: [10.1.0.0/24]") + guardedRoute("HTTPRoute", allowList), ""},
 		{"TCP with a list", hiding + tcp + guardedRoute("TCPRoute", allowList), warning},
+		{"UDP with a list", hiding + udp, warning},
 		{"TCP without a list", hiding + tcp + route("TCPRoute", "edge"), ""},
 	})
 }

@@ -25,16 +25,17 @@ var CodeTarget = snapshot.Notice.Code("CH-ATTACH-003", "RoutePolicy target not f
 
 // CodeStream reports a policy that closes a stream route, or has no effect on it.
 var CodeStream = snapshot.Unresolved.Code("CH-ATTACH-012", "A guard cannot be applied to a TCP, TLS or UDP route",
-	"A RoutePolicy applies to a route that forwards whole connections, or names its listener. TCP and TLS routes support only ipAllow and "+
-		"ipDeny, and UDP routes no guard. With another guard, the route closes its connections. Rate limits and traffic settings are only ignored, "+
+	"A RoutePolicy applies to a route that forwards whole connections, or names its listener. TCP, TLS and UDP routes support only ipAllow and "+
+		"ipDeny. With another guard, the route closes its connections. Rate limits and traffic settings are only ignored, "+
 		"except timeouts.idle and backend.proxyProtocol of a policy that names only TCPRoutes and TLSRoutes.",
-	"Give TCP and TLS routes their own policy, with targetRefs and only IP lists, timeouts.idle or backend.proxyProtocol, or change the binding.")
+	"Give the route its own policy, with targetRefs and only IP lists, or change the binding. "+
+		"For TCP and TLS, it can also have timeouts.idle and backend.proxyProtocol.")
 
 var (
 	codeUnavailable = snapshot.Unresolved.Code("CH-ATTACH-011", "A route waits for a RoutePolicy",
 		"The annotation chancery.dev/route-policies is empty, or names a RoutePolicy that is missing, or rejected without "+
 			"a usable previous version. The code also appears while the labels of the route's Namespace are not known yet. "+
-			"The route responds with 503, or closes its connections. On a Gateway, ListenerSet or Host, that affects its routes, except for UDP.",
+			"The route responds with 503, or closes its connections. On a Gateway, ListenerSet or Host, that affects all its routes.",
 		"Create or fix the policy in the route's namespace, or correct the annotation.")
 	codeUnused = snapshot.Notice.Code("CH-ATTACH-013", "RoutePolicy applies to no route",
 		"The policy has no targetRefs, and no attached route names it or matches its selectors. Or a selector names an unknown Tenant.",

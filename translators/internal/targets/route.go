@@ -159,22 +159,12 @@ func (r *resolution) attachNamed(annotations []annotation) {
 	r.reportConflicts()
 }
 
-// closeStreamListeners closes the TCP and TLS listeners of a Gateway or ListenerSet that waits for a policy. A policy on the whole
-// object covers those only with an IP list, and this one may have such a list.
+// closeStreamListeners closes the TCP, TLS and UDP listeners of a Gateway or ListenerSet that waits for a policy. A policy on the
+// whole object covers those only with an IP list, and this one may have such a list.
 func (r *resolution) closeStreamListeners(p *policy) {
-	add := func(name gw.SectionName, protocol gw.ProtocolType) {
-		if protocol == gw.TCPProtocolType || protocol == gw.TLSProtocolType {
-			r.attachments = append(r.attachments, ir.Attachment{Target: r.object.Ref, Section: string(name), Policy: p.closed})
-		}
-	}
-	switch spec := r.object.Spec.(type) {
-	case *gw.GatewaySpec:
-		for _, l := range spec.Listeners {
-			add(l.Name, l.Protocol)
-		}
-	case *gw.ListenerSetSpec:
-		for _, l := range spec.Listeners {
-			add(l.Name, l.Protocol)
+	for _, l := range api.Listeners(r.object) {
+		if api.IsStreamListener(l) {
+			r.attachments = append(r.attachments, ir.Attachment{Target: r.object.Ref, Section: string(l.Name), Policy: p.closed})
 		}
 	}
 }
@@ -254,11 +244,10 @@ func (r *resolution) attach(p *policy, applied *ir.RoutePolicy, binding ir.Bindi
 	if !r.isStream() {
 		return
 	}
-	udp := r.object.Kind == "UDPRoute"
 	switch {
 	case applied == p.closed:
 		r.closesStream = true
-	case applied.Closed || slices.ContainsFunc(applied.Guards, func(g ir.PolicyGuard) bool { return ClosesStream(g, udp) }):
+	case applied.Closed || slices.ContainsFunc(applied.Guards, ClosesStream):
 		r.closesStream = true
 		r.diagnose(p.ref, snapshot.Error, CodeStream, path, p.ref.String()+" "+UnusableStreamGuard, CodeStream.Cure)
 	case LimitsAccess(applied) || len(applied.Skip) > 0: // The attach package applies IP lists and exemptions.

@@ -14,11 +14,8 @@ const (
 )
 
 // ClosesStream reports whether a guard limits access in a way that a TCP, TLS or UDP route cannot apply.
-func ClosesStream(g ir.PolicyGuard, udp bool) bool {
-	if !g.Feature.ControlsAccess() {
-		return false
-	}
-	return udp || g.Feature.Addresses == nil
+func ClosesStream(g ir.PolicyGuard) bool {
+	return g.Feature.ControlsAccess() && g.Feature.Addresses == nil
 }
 
 // StreamSettings returns the traffic settings that a policy gives a TCPRoute or TLSRoute in its targetRefs. A policy with any other

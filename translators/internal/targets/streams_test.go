@@ -12,17 +12,17 @@ import (
 func TestOnlyAccessGuardsCloseAStream(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		feature  ir.Feature
-		tcp, udp bool
+		feature ir.Feature
+		closes  bool
 	}{
-		"an IP list":   {ir.Feature{Addresses: &ir.AddressRules{}}, false, true},
-		"a login":      {ir.Feature{BasicAuth: &ir.BasicAuth{}}, true, true},
-		"a rate limit": {ir.Feature{LocalRateLimit: &ir.LocalRateLimit{}}, false, false},
+		"an IP list":   {ir.Feature{Addresses: &ir.AddressRules{}}, false},
+		"a login":      {ir.Feature{BasicAuth: &ir.BasicAuth{}}, true},
+		"a rate limit": {ir.Feature{LocalRateLimit: &ir.LocalRateLimit{}}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := ir.PolicyGuard{Feature: &c.feature}
-			if tcp, udp := ClosesStream(g, false), ClosesStream(g, true); tcp != c.tcp || udp != c.udp {
-				t.Errorf("closes TCP: %t, UDP: %t; want %t and %t", tcp, udp, c.tcp, c.udp)
+			if got := ClosesStream(g); got != c.closes {
+				t.Errorf("closes the stream: %t, want %t", got, c.closes)
 			}
 		})
 	}
@@ -60,7 +60,8 @@ func TestStreamsThatTheirPoliciesClose(t *testing.T) {
 		message string
 	}{
 		"an IP list":        {kind: api.KindTCPRoute, names: "p"},
-		"an IP list on UDP": {kind: api.KindUDPRoute, names: "p", closed: true, message: unusable},
+		"an IP list on UDP": {kind: api.KindUDPRoute, names: "p"},
+		"a login on UDP":    {api.KindUDPRoute, "p", func(p *ir.RoutePolicy) { p.Guards = login }, true, unusable},
 		"a login":           {api.KindTCPRoute, "p", func(p *ir.RoutePolicy) { p.Guards = login }, true, unusable},
 		"a missing policy":  {api.KindTCPRoute, "absent", nil, true, "RoutePolicy/shop/absent does not exist, so the route closes its connections"},
 		"an idle timeout": {kind: api.KindTCPRoute, names: "p", change: func(p *ir.RoutePolicy) {

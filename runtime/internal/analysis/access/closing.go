@@ -226,8 +226,8 @@ func (c *Closer) closeChains(l *ir.Listener) *ir.Listener {
 			continue
 		}
 		changed = true
-		if l.UDP {
-			delete(byMatch, matchKey(open.Match)) // Datagrams have no other chain to fall through to.
+		if l.UDP && !l.ProxiesDatagrams() {
+			delete(byMatch, matchKey(open.Match)) // An HTTP/3 listener cannot have a TCP proxy.
 			continue
 		}
 		listenerOrigins := open.Origins[:len(open.Origins)-len(open.RouteOrigins(l))]

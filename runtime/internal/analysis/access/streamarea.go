@@ -15,18 +15,31 @@ import (
 
 const (
 	streamScheme = "tcp"
+	// datagramScheme replaces streamScheme on a UDP listener, which can share its port number with a TCP listener.
+	datagramScheme = "udp"
 	// anyServerName also covers the connections that send no name.
 	anyServerName = "*"
 )
 
 // IsStream reports whether the area holds the connections of a TCP chain.
 func (a *Area) IsStream() bool {
-	return len(a.Sockets) > 0 && strings.HasPrefix(a.Sockets[0], streamScheme+"://")
+	if len(a.Sockets) == 0 {
+		return false
+	}
+	scheme, _, _ := strings.Cut(a.Sockets[0], "://")
+	return scheme == streamScheme || scheme == datagramScheme
+}
+
+func streamSocket(l *ir.Listener) string {
+	if l.UDP {
+		return socketOf(datagramScheme, l)
+	}
+	return socketOf(streamScheme, l)
 }
 
 // StreamArea returns the connections of a TCP chain of the program.
 func StreamArea(p *ir.Program, l *ir.Listener, c *ir.FilterChain) Area {
-	a := Area{Sockets: []string{socketOf(streamScheme, l)}, Hosts: c.Match.ServerNames}
+	a := Area{Sockets: []string{streamSocket(l)}, Hosts: c.Match.ServerNames}
 	if len(a.Hosts) == 0 {
 		a.Hosts = []string{anyServerName}
 	}
@@ -44,7 +57,7 @@ func StreamArea(p *ir.Program, l *ir.Listener, c *ir.FilterChain) Area {
 	for _, other := range p.Listeners {
 		servesRoute := func(c *ir.FilterChain) bool { return a.hasRouteOf(other, c) }
 		if other != l && slices.ContainsFunc(other.Chains, servesRoute) {
-			a.OtherSockets = append(a.OtherSockets, socketOf(streamScheme, other))
+			a.OtherSockets = append(a.OtherSockets, streamSocket(other))
 		}
 	}
 	return a
@@ -62,9 +75,9 @@ func (a *Area) hasRouteOf(l *ir.Listener, c *ir.FilterChain) bool {
 // unguardedConnections is Unguarded for the area of a TCP chain.
 func (x *Tables) unguardedConnections(a *Area, policy *ir.RoutePolicy) (out []Widening) {
 	for _, l := range x.program.Listeners {
-		socket := socketOf(streamScheme, l)
+		socket := streamSocket(l)
 		sameSocket := slices.Contains(a.Sockets, socket)
-		if l.UDP || slices.Contains(a.OtherSockets, socket) {
+		if slices.Contains(a.OtherSockets, socket) {
 			continue
 		}
 		// On the old port, any route that takes the connections needs the guards. On a new port, only the former target does.

@@ -28,8 +28,9 @@ func guardedStreams(p *ir.Program) string {
 
 func TestAddressListsOnStreams(t *testing.T) {
 	t.Parallel()
-	const login, allMarked = "externalAuth: {http: {url: 'http://web'}}", "tcp/a.test=1 tcp/db.test=1 tcp=1 udp=closed"
-	const allListeners = "tcp/*.test=1 tcp/db.test=1 tcp=1"
+	const login, allMarked = "externalAuth: {http: {url: 'http://web'}}", "tcp/a.test=1 tcp/db.test=1 tcp=1 udp=1"
+	const allListeners, denial = "tcp/*.test=1 tcp/db.test=1 tcp=1", "authorization: {defaultAction: Deny}"
+	const withUDP = allListeners + " udp=1"
 	base := markedRoutes(t, "")
 	for name, c := range map[string]struct {
 		metadata, policies, want, diagnostic string
@@ -42,28 +43,43 @@ func TestAddressListsOnStreams(t *testing.T) {
 		"listener":   {policies: policyOn("p", "Gateway/edge/tls", officeOnly), want: "tcp/*.test=1 tcp/db.test=1"},
 		"exemption": {want: "tcp/db.test=1", policies: join(
 			policyOn("p", "Gateway/edge/tls", officeOnly, "optionalGuards: [ipAllow]"), policyOn("q", "TLSRoute/other", "skipGuards: [ipAllow]"))},
-		"UDP listener":                 {policies: policyOn("p", "Gateway/edge/udp", officeOnly), want: "udp=closed", diagnostic: "CH-ATTACH-012"},
-		"HTTP guard":                   {policies: policyOn("p", "Gateway/edge/tcp TLSRoute/db", login), want: "tcp/db.test=closed tcp=closed", diagnostic: "CH-ATTACH-012"},
-		"invalid list":                 {policies: policyOn("p", "TCPRoute/db", "ipDeny: [office]"), want: "tcp=closed", diagnostic: "CH-ATTACH-012"},
-		"unreadable":                   {policies: policyOn("p", "TCPRoute/db", "ipAlow: [192.0.2.1]"), want: "tcp=closed"},
-		"rate limit":                   {policies: policyOn("p", "Gateway/edge TCPRoute/db Gateway/edge/udp", "localRateLimit: {requests: 1, unit: Second}")},
-		"HTTP listener":                {policies: policyOn("p", "Gateway/edge/http", login)},
-		"Gateway":                      {policies: policyOn("p", "Gateway/edge", officeOnly), want: allListeners, leftOpen: 1},
-		"Gateway's ipDeny":             {policies: policyOn("p", "Gateway/edge", "ipDeny: [192.0.2.7]"), want: allListeners, leftOpen: 1},
-		"Gateway's ipDeny and a login": {policies: policyOn("p", "Gateway/edge", "ipDeny: [192.0.2.7]", login), want: allListeners, leftOpen: 4},
-		"Gateway's invalid ipDeny": {want: strings.ReplaceAll(allListeners, "1", "closed"), leftOpen: 1,
+		"UDP listener":         {policies: policyOn("p", "Gateway/edge/udp", officeOnly), want: "udp=1"},
+		"UDPRoute":             {policies: policyOn("p", "UDPRoute/db", officeOnly, "ipDeny: [192.0.2.7]"), want: "udp=2"},
+		"HTTP guard on UDP":    {policies: policyOn("p", "UDPRoute/db", login), want: "udp=closed", diagnostic: "CH-ATTACH-012"},
+		"invalid list on UDP":  {policies: policyOn("p", "UDPRoute/db", "ipAllow: [office]"), want: "udp=closed", diagnostic: "CH-ATTACH-012"},
+		"foreign guard on UDP": {policies: securityPolicy("app/f", "targetRefs: [{kind: UDPRoute, name: db}]", denial), want: "udp=closed"},
+		"foreign guard on the UDP listener": {want: "udp=closed",
+			policies: securityPolicy("app/f", "targetRefs: [{kind: Gateway, name: edge, sectionName: udp}]", denial)},
+		"replaced foreign guard on UDP": {want: "udp=1", policies: join(
+			policyOn("p", "UDPRoute/db", officeOnly), securityPolicy("app/f", "targetRefs: [{kind: UDPRoute, name: db}]", denial))},
+		"Istio has no UDP": {want: strings.ReplaceAll(allListeners, "1", "closed"),
+			policies: istioPolicy("targetRefs: [{group: gateway.networking.k8s.io, kind: Gateway, name: edge}]")},
+		"Gateway's two lists": {want: strings.ReplaceAll(allListeners, "1", "2") + " udp=1", leftOpen: 1,
+			policies: policyOn("p", "Gateway/edge", officeOnly, "ipDeny: [192.0.2.7]")},
+		"Gateway's ipDeny and a list on UDP": {want: withUDP, leftOpen: 1, policies: join(
+			policyOn("p", "Gateway/edge", "ipDeny: [192.0.2.7]"), policyOn("q", "UDPRoute/db", officeOnly))},
+		"Gateway's ipDeny that names UDP": {policies: policyOn("p", "Gateway/edge Gateway/edge/udp", "ipDeny: [192.0.2.7]"), want: withUDP},
+		"HTTP guard":                      {policies: policyOn("p", "Gateway/edge/tcp TLSRoute/db", login), want: "tcp/db.test=closed tcp=closed", diagnostic: "CH-ATTACH-012"},
+		"invalid list":                    {policies: policyOn("p", "TCPRoute/db", "ipDeny: [office]"), want: "tcp=closed", diagnostic: "CH-ATTACH-012"},
+		"unreadable":                      {policies: policyOn("p", "TCPRoute/db", "ipAlow: [192.0.2.1]"), want: "tcp=closed"},
+		"rate limit":                      {policies: policyOn("p", "Gateway/edge TCPRoute/db Gateway/edge/udp", "localRateLimit: {requests: 1, unit: Second}")},
+		"HTTP listener":                   {policies: policyOn("p", "Gateway/edge/http", login)},
+		"Gateway":                         {policies: policyOn("p", "Gateway/edge", officeOnly), want: withUDP},
+		"Gateway's ipDeny":                {policies: policyOn("p", "Gateway/edge", "ipDeny: [192.0.2.7]"), want: allListeners, leftOpen: 1},
+		"Gateway's ipDeny and a login":    {policies: policyOn("p", "Gateway/edge", "ipDeny: [192.0.2.7]", login), want: allListeners, leftOpen: 4},
+		"Gateway's invalid ipDeny": {want: strings.ReplaceAll(allListeners, "1", "closed") + " udp=1", leftOpen: 1,
 			policies: policyOn("p", "Gateway/edge", officeOnly, "ipDeny: [192.0.2.7, office]")},
 		"Gateway's skipped ipDeny": {want: "tcp/*.test=1 tcp/db.test=1", leftOpen: 1, policies: join(
 			policyOn("p", "Gateway/edge", "ipDeny: [192.0.2.7]", "optionalGuards: [ipDeny]"), policyOn("q", "TCPRoute/db", "skipGuards: [ipDeny]"))},
 		"Gateway's ipDeny and a foreign guard": {want: "tcp/*.test=1 tcp/db.test=1 tcp=closed", leftOpen: 1, policies: join(
 			policyOn("p", "Gateway/edge", "ipDeny: [192.0.2.7]"), securityPolicy("app/f", "targetRefs: [{kind: TCPRoute, name: db}]", "authorization: {defaultAction: Deny}"))},
-		"Gateway's invalid list": {policies: policyOn("p", "Gateway/edge", "ipAllow: [office]"), want: strings.ReplaceAll(allListeners, "1", "closed"), leftOpen: 1},
-		"Gateway and listener":   {policies: policyOn("p", "Gateway/edge Gateway/edge/tcp", officeOnly), want: allListeners, leftOpen: 1},
-		"Gateway's list and a missing Secret": {want: allListeners, leftOpen: 1,
+		"Gateway's invalid list": {policies: policyOn("p", "Gateway/edge", "ipAllow: [office]"), want: strings.ReplaceAll(withUDP, "1", "closed")},
+		"Gateway and listener":   {policies: policyOn("p", "Gateway/edge Gateway/edge/tcp", officeOnly), want: withUDP},
+		"Gateway's list and a missing Secret": {want: withUDP,
 			policies: policyOn("p", "Gateway/edge", officeOnly, "basicAuth: {secretRef: {name: absent}}")},
-		"Gateway's list and an unknown field": {want: strings.ReplaceAll(allListeners, "1", "closed"), leftOpen: 1,
+		"Gateway's list and an unknown field": {want: strings.ReplaceAll(withUDP, "1", "closed"),
 			policies: policyOn("p", "Gateway/edge", officeOnly, "ipDney: [192.0.2.7]")},
-		"closed by a foreign guard": {want: "tcp/*.test=1 tcp/db.test=1 tcp=closed", leftOpen: 1, policies: join(
+		"closed by a foreign guard": {want: "tcp/*.test=1 tcp/db.test=1 tcp=closed udp=1", policies: join(
 			policyOn("p", "Gateway/edge", officeOnly), securityPolicy("app/f", "targetRefs: [{kind: TCPRoute, name: db}]", "authorization: {defaultAction: Deny}"))},
 		"replaced foreign guard": {want: "tcp=1", policies: join(
 			policyOn("p", "TCPRoute/db", officeOnly), securityPolicy("app/f", "targetRefs: [{kind: TCPRoute, name: db}]", "authorization: {defaultAction: Deny}"))},
@@ -103,13 +119,15 @@ func TestFallbackKeepsTheAddressListsOfStreams(t *testing.T) {
 func TestWiderAddressListOfAStreamIsAWidening(t *testing.T) {
 	t.Parallel()
 	plane, base := newKnativePlane(t, ""), markedRoutes(t, "").with("streams", markedStreams(""))
-	narrow := plane.serve(base.with("p", policyOn("p", "TCPRoute/db", officeOnly)).load(t))
-	wide := plane.serve(base.with("p", policyOn("p", "TCPRoute/db", "ipAllow: [192.0.0.0/16]")).load(t))
-	if got := new(access.Comparer).Compare(narrow, wide); len(got) == 0 || got[0].Kind != access.Weakened {
-		t.Errorf("a wider list: %+v", got)
-	}
-	if got := new(access.Comparer).Compare(wide, narrow); len(got) > 0 {
-		t.Errorf("a narrower list: %+v", got)
+	for _, route := range []string{"TCPRoute/db", "UDPRoute/db"} {
+		narrow := plane.serve(base.with("p", policyOn("p", route, officeOnly)).load(t))
+		wide := plane.serve(base.with("p", policyOn("p", route, "ipAllow: [192.0.0.0/16]")).load(t))
+		if got := new(access.Comparer).Compare(narrow, wide); len(got) == 0 || got[0].Kind != access.Weakened {
+			t.Errorf("a wider list on %s: %+v", route, got)
+		}
+		if got := new(access.Comparer).Compare(wide, narrow); len(got) > 0 {
+			t.Errorf("a narrower list on %s: %+v", route, got)
+		}
 	}
 }
 
@@ -157,11 +175,14 @@ func TestAddressListOutlivesItsStream(t *testing.T) {
 		edit          func(manifests) manifests
 		want          string
 	}{
-		"TCPRoute":             {"TCPRoute/db", officeOnly, renameRoute(tcpRoute), "tcp=closed"},
-		"closed TCPRoute":      {"TCPRoute/db", "externalAuth: {http: {url: 'http://web'}}", renameRoute(tcpRoute), "tcp=closed"},
-		"TLSRoute":             {"TLSRoute/db", officeOnly, renameRoute(tlsRoute), "tcp/db.test=closed"},
-		"typo in the target":   {"TCPRoute/db", officeOnly, retarget("TCPRoute/bd"), "tcp=closed"},
-		"typo in the listener": {"Gateway/edge/tcp", officeOnly, retarget("Gateway/edge/tpc"), "tcp=closed"},
+		"TCPRoute":                           {"TCPRoute/db", officeOnly, renameRoute(tcpRoute), "tcp=closed"},
+		"closed TCPRoute":                    {"TCPRoute/db", "externalAuth: {http: {url: 'http://web'}}", renameRoute(tcpRoute), "tcp=closed"},
+		"TLSRoute":                           {"TLSRoute/db", officeOnly, renameRoute(tlsRoute), "tcp/db.test=closed"},
+		"UDPRoute":                           {"UDPRoute/db", officeOnly, renameRoute("kind: UDPRoute\nmetadata:\n  name: db"), "udp=closed"},
+		"UDP listener":                       {"Gateway/edge/udp", officeOnly, func(m manifests) manifests { return renameListener(m, "udp", "8085") }, "udp=closed"},
+		"UDPRoute on the port of a TCPRoute": {"UDPRoute/db", officeOnly, retarget("UDPRoute/bd"), "udp=closed"},
+		"typo in the target":                 {"TCPRoute/db", officeOnly, retarget("TCPRoute/bd"), "tcp=closed"},
+		"typo in the listener":               {"Gateway/edge/tcp", officeOnly, retarget("Gateway/edge/tpc"), "tcp=closed"},
 		"TLSRoute that falls to a wildcard": {"TLSRoute/db", officeOnly,
 			func(m manifests) manifests {
 				return renameRoute(tlsRoute)(m).edited(t, "streams", "[db.test]", "[db.example]")
@@ -173,6 +194,10 @@ func TestAddressListOutlivesItsStream(t *testing.T) {
 		"TLS listener": {"Gateway/edge/tls", officeOnly, func(m manifests) manifests { return renameListener(m, "tls", "8086") }, "tcp/*.test=closed tcp/db.test=closed"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			base := base
+			if strings.Contains(name, "port of a TCPRoute") {
+				base = base.edited(t, "edge", "port: 8085", "port: 8084")
+			}
 			guarded, state, stale := base.with("p", policyOn("p", c.target, c.guard)), t.TempDir(), t.TempDir()
 			lost := c.edit(guarded)
 			running, stopped := newControlPlane(t, state, nil), newControlPlane(t, stale, nil)

@@ -14,7 +14,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// This file finds the lost targets among TCP and TLS routes and their listeners.
+// This file finds the lost targets among TCP, TLS and UDP routes and their listeners.
 
 // newlyLostStreams returns the targets that guarded a TCP chain of the baseline, and that the round loses. It is nil if there are none.
 func (in *Round) newlyLostStreams(before *ir.Program) (lost Set) {
@@ -23,7 +23,7 @@ func (in *Round) newlyLostStreams(before *ir.Program) (lost Set) {
 	}
 	for _, l := range before.Listeners {
 		now := cmp.Or(ir.Find(in.Result.Intermediate.Unrestricted.Listeners, l.Name), &ir.Listener{})
-		if now == l || l.UDP {
+		if now == l {
 			continue
 		}
 		for _, c := range l.Chains {

@@ -23,6 +23,8 @@ import (
 type (
 	Predicate    = xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate
 	FieldMatcher = xdsmatcherv3.Matcher_MatcherList_FieldMatcher
+	// Condition is a Predicate, or a combination of other Conditions.
+	Condition = xdsmatcherv3.Matcher_MatcherList_Predicate
 )
 
 // WithMatcher returns a filter that runs as the matcher decides.
@@ -87,8 +89,17 @@ func HeaderMatches(name, regex string) *Predicate {
 
 // HeaderInRanges is the condition that a request header holds an address in one of the ranges.
 func HeaderInRanges(name string, ranges []*corev3.CidrRange) *Predicate {
+	return inRanges(headerInput(name), ranges)
+}
+
+// SourceInRanges is the condition that the source address of a connection or datagram is in one of the ranges.
+func SourceInRanges(ranges []*corev3.CidrRange) *Predicate {
+	return inRanges(&xdscorev3.TypedExtensionConfig{Name: "source", TypedConfig: Pack(&inputsv3.SourceIPInput{})}, ranges)
+}
+
+func inRanges(input *xdscorev3.TypedExtensionConfig, ranges []*corev3.CidrRange) *Predicate {
 	matcher := &xdscorev3.TypedExtensionConfig{Name: "ranges", TypedConfig: Pack(&ipv3.Ip{CidrRanges: ranges, StatPrefix: "chancery"})}
-	return &Predicate{Input: headerInput(name), Matcher: &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_CustomMatch{CustomMatch: matcher}}
+	return &Predicate{Input: input, Matcher: &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_CustomMatch{CustomMatch: matcher}}
 }
 
 // MetadataMatches is a condition on one key of the request's dynamic metadata.
@@ -111,6 +122,20 @@ func NoneOf(conditions ...*Predicate) *xdsmatcherv3.Matcher_MatcherList_Predicat
 	}
 	either := &xdsmatcherv3.Matcher_MatcherList_Predicate{MatchType: &xdsmatcherv3.Matcher_MatcherList_Predicate_OrMatcher{OrMatcher: list}}
 	return &xdsmatcherv3.Matcher_MatcherList_Predicate{MatchType: &xdsmatcherv3.Matcher_MatcherList_Predicate_NotMatcher{NotMatcher: either}}
+}
+
+// Conjunction holds if all conditions hold. It needs at least one.
+func Conjunction(conditions []*Condition) *Condition {
+	if len(conditions) == 1 {
+		return conditions[0] // Envoy rejects a list of one.
+	}
+	list := &xdsmatcherv3.Matcher_MatcherList_Predicate_PredicateList{Predicate: conditions}
+	return &Condition{MatchType: &xdsmatcherv3.Matcher_MatcherList_Predicate_AndMatcher{AndMatcher: list}}
+}
+
+// Negation holds unless the condition holds.
+func Negation(c *Condition) *Condition {
+	return &Condition{MatchType: &xdsmatcherv3.Matcher_MatcherList_Predicate_NotMatcher{NotMatcher: c}}
 }
 
 func ValueMatches(input *xdscorev3.TypedExtensionConfig, value *xdsmatcherv3.StringMatcher) *Predicate {

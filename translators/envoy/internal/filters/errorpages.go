@@ -98,19 +98,15 @@ func pageCondition(statuses []uint32, from string) *matchCondition {
 	case "Backend":
 		all = append(all, isFromBackend())
 	case "Gateway":
-		all = append(all, negated(isFromBackend()))
+		all = append(all, build.Negation(isFromBackend()))
 	}
 	// A page would join several challenges into one header, or change the status, and a browser might then not ask for a password.
 	if slices.Contains(statuses, http.StatusUnauthorized) {
 		header := &xdscorev3.TypedExtensionConfig{Name: "header", TypedConfig: build.Pack(&matcherv3.HttpResponseHeaderMatchInput{HeaderName: "www-authenticate"})}
 		basic := &xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Prefix{Prefix: "basic"}, IgnoreCase: true}
-		all = append(all, negated(build.When(build.ValueMatches(header, basic), nil).Predicate))
+		all = append(all, build.Negation(build.When(build.ValueMatches(header, basic), nil).Predicate))
 	}
-	if len(all) == 1 {
-		return all[0]
-	}
-	list := &xdsmatcherv3.Matcher_MatcherList_Predicate_PredicateList{Predicate: all}
-	return &matchCondition{MatchType: &xdsmatcherv3.Matcher_MatcherList_Predicate_AndMatcher{AndMatcher: list}}
+	return build.Conjunction(all)
 }
 
 func hasStatus(statuses []uint32) *matchCondition {
@@ -133,10 +129,6 @@ func anyOf(conditions []*build.Predicate) *matchCondition {
 		return list.Predicate[0]
 	}
 	return &matchCondition{MatchType: &xdsmatcherv3.Matcher_MatcherList_Predicate_OrMatcher{OrMatcher: list}}
-}
-
-func negated(c *matchCondition) *matchCondition {
-	return &matchCondition{MatchType: &xdsmatcherv3.Matcher_MatcherList_Predicate_NotMatcher{NotMatcher: c}}
 }
 
 // isFromBackend is the CEL expression response.code_details == "via_upstream". Envoy 1.36 has no input for local replies.

@@ -132,7 +132,7 @@ func TestFixedResponseHasOnlyTheCORSValuesThatAreSet(t *testing.T) {
 func TestFixedCORSWithoutOriginsAllowsNone(t *testing.T) {
 	t.Parallel()
 	got := allowedOrigins(&ir.CORS{}, new(checks.Errors)).XdsMatcher.GetMatcherList().Matchers[0]
-	want := &build.FieldMatcher{Predicate: negated(build.When(build.HeaderEquals("origin", ""), nil).Predicate), OnMatch: build.Skip()}
+	want := &build.FieldMatcher{Predicate: build.Negation(build.When(build.HeaderEquals("origin", ""), nil).Predicate), OnMatch: build.Skip()}
 	if !proto.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}

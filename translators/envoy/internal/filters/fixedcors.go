@@ -51,7 +51,7 @@ func allowedOrigins(c *ir.CORS, f *checks.Errors) *matchingv3.ExtensionWithMatch
 	if len(allowed) == 0 {
 		allowed = append(allowed, build.HeaderEquals("origin", ""))
 	}
-	otherOrigins := &build.FieldMatcher{Predicate: negated(anyOf(allowed)), OnMatch: build.Skip()}
+	otherOrigins := &build.FieldMatcher{Predicate: build.Negation(anyOf(allowed)), OnMatch: build.Skip()}
 	return &matchingv3.ExtensionWithMatcherPerRoute{XdsMatcher: build.FirstMatch(nil, otherOrigins).GetMatcher()}
 }
 

@@ -44,12 +44,10 @@ func AddressRules(c *ir.AddressRules, f *checks.Errors) *rbacv3.RBAC {
 func principals(list []ir.AddressRange, f *checks.Errors) []*configv3.Principal {
 	out := make([]*configv3.Principal, 0, len(list))
 	for _, r := range list {
-		a, err := netip.ParseAddr(r.Prefix)
-		if err != nil || int(r.Bits) > a.BitLen() {
-			f.Add(checks.CodeValue, "rules.policies.principals", "%s/%d is not a valid CIDR range", r.Prefix, r.Bits)
+		cidr := CIDRRange("rules.policies.principals", r, f)
+		if cidr == nil {
 			continue
 		}
-		cidr := &corev3.CidrRange{AddressPrefix: r.Prefix, PrefixLen: wrapperspb.UInt32(r.Bits)}
 		if r.Peer {
 			out = append(out, &configv3.Principal{Identifier: &configv3.Principal_DirectRemoteIp{DirectRemoteIp: cidr}})
 		} else {
@@ -57,6 +55,16 @@ func principals(list []ir.AddressRange, f *checks.Errors) []*configv3.Principal 
 		}
 	}
 	return out
+}
+
+// CIDRRange encodes an address range. It returns nil for an invalid range, which it reports at the path.
+func CIDRRange(path string, r ir.AddressRange, f *checks.Errors) *corev3.CidrRange {
+	a, err := netip.ParseAddr(r.Prefix)
+	if err != nil || int(r.Bits) > a.BitLen() {
+		f.Add(checks.CodeValue, path, "%s/%d is not a valid CIDR range", r.Prefix, r.Bits)
+		return nil
+	}
+	return &corev3.CidrRange{AddressPrefix: r.Prefix, PrefixLen: wrapperspb.UInt32(r.Bits)}
 }
 
 func init() { registerFeature(translateAddresses) }

@@ -16,7 +16,7 @@ import (
 var codeForeign = snapshot.Closed.Code("CH-ATTACH-020", "Another gateway's guard cannot be applied",
 	"The route is the target of an Envoy Gateway SecurityPolicy, a kgateway TrafficPolicy or an Istio AuthorizationPolicy that limits "+
 		"access. Chancery does not apply those, so the route responds with 503 until a RoutePolicy guards it. "+
-		"A TCP or TLS route closes its connections if the other gateway applies the guard to them. "+
+		"A TCP, TLS or UDP route closes its connections if the other gateway applies the guard to them. "+
 		"With the Wasm module envoy-gateway, an EnvoyExtensionPolicy, an EnvoyPatchPolicy or an unapplied guard of a ClientTrafficPolicy causes 503 too.",
 	"Add a RoutePolicy with an equivalent guard to the route, or delete the other gateway's policy. A deny list does not replace authentication.")
 
@@ -101,15 +101,22 @@ func (p *pass) isClosedByForeignPolicy(c *ir.FilterChain, route snapshot.Ref) bo
 	})
 }
 
-// foreignStreamPolicies returns the policies of other gateways for a TCPRoute or TLSRoute and for the parents that serve the chain.
+// foreignStreamPolicies returns the policies of other gateways for a TCP, TLS or UDP route and for the parents that serve the chain.
 func (p *pass) foreignStreamPolicies(route snapshot.Ref, c *ir.FilterChain) (policies []*ir.RoutePolicy) {
 	o := p.get(route)
-	isStream := route.GroupKind() == api.KindTCPRoute || route.GroupKind() == api.KindTLSRoute
+	udp := route.GroupKind() == api.KindUDPRoute
+	isStream := udp || route.GroupKind() == api.KindTCPRoute || route.GroupKind() == api.KindTLSRoute
 	if o == nil || !isStream {
 		return nil
 	}
+	var failed []*ir.RoutePolicy
 	for _, a := range p.byTarget[route] {
-		policies = append(policies, a.Policy)
+		// The error of a SecurityPolicy for the route itself may hide its rules, as in "authorisation".
+		if targets.IsStandIn(a.Policy.Origin) && a.Policy.Origin.GroupKind() == api.KindSecurityPolicy {
+			failed = append(failed, a.Policy)
+		} else {
+			policies = append(policies, a.Policy)
+		}
 	}
 	for _, ref := range gatewayapi.ParentRefs(o.Spec) {
 		parent := gatewayapi.Parent(o, &ref)
@@ -118,6 +125,9 @@ func (p *pass) foreignStreamPolicies(route snapshot.Ref, c *ir.FilterChain) (pol
 		}
 		host := p.get(parent.Ref())
 		listeners := streamListeners(host, parent.SectionName)
+		if udp {
+			listeners = []string{c.TCP.Listener}
+		}
 		if gateway, ok := api.GatewayOf(host); ok {
 			for _, l := range p.appendLayers(nil, gateway, "", levelGateway) {
 				policies = append(policies, l.RoutePolicy)
@@ -129,9 +139,13 @@ func (p *pass) foreignStreamPolicies(route snapshot.Ref, c *ir.FilterChain) (pol
 			}
 		}
 	}
-	return slices.DeleteFunc(policies, func(policy *ir.RoutePolicy) bool {
+	policies = slices.DeleteFunc(policies, func(policy *ir.RoutePolicy) bool {
+		if udp && policy.Origin.GroupKind() != api.KindSecurityPolicy {
+			return true // Only Envoy Gateway guards UDP.
+		}
 		return !isForeign(policy) || !slices.ContainsFunc(policy.Guards, guardsConnections)
 	})
+	return append(failed, policies...)
 }
 
 // streamListeners returns the section, or without one the names of the parent's TCP and TLS listeners.

@@ -12,9 +12,10 @@ import (
 )
 
 var codeOpenStream = snapshot.Notice.Code("CH-ATTACH-015", "A Gateway's guards do not cover a TCP, TLS or UDP route",
-	"A RoutePolicy on a whole Gateway or ListenerSet applies only its ipAllow and ipDeny to TCP and TLS listeners, and nothing to UDP listeners. "+
+	"A RoutePolicy on a whole Gateway or ListenerSet applies only its ipAllow and ipDeny to TCP and TLS listeners, and only its ipAllow to UDP listeners. "+
 		"The named route accepts clients without the other guards.",
-	"Target the TCP or TLS route, or its listener, with ipAllow. If the route is public, name the HTTP listeners in sectionName.")
+	"Target the route or its listener with ipAllow, or for UDP with the policy that has ipDeny. "+
+		"If the route is public, name the HTTP listeners in sectionName.")
 
 // guardStreams adds the policies' IP lists and settings to the TCP chains of a listener, and records the chains whose guards cannot be applied.
 func (p *pass) guardStreams(l *ir.Listener) *ir.Listener {
@@ -40,12 +41,15 @@ func (p *pass) listenerLayers(c *ir.FilterChain) []layer {
 }
 
 // gatewayLists returns the IP lists of each policy on the whole Gateway or ListenerSet of a TCP chain, without its other fields.
+// A UDP listener gets no ipDeny, because each edit of that list would end all its sessions.
 func (p *pass) gatewayLists(port *ir.Listener, c *ir.FilterChain) (layers []layer) {
-	if c.TCP.Listener == "" || port.UDP {
+	if c.TCP.Listener == "" {
 		return nil
 	}
 	for _, l := range p.serverLayers(nil, c.Origins[0], "", ownLevels) {
-		if !coversStreams(l) {
+		allows, denies := streamLists(l)
+		appliesDenyList := denies && !port.UDP
+		if !allows && !appliesDenyList {
 			continue
 		}
 		guards := slices.Clone(l.Guards)
@@ -54,6 +58,9 @@ func (p *pass) gatewayLists(port *ir.Listener, c *ir.FilterChain) (layers []laye
 			guards = append(guards, l.Unapplied...)
 		}
 		lists := slices.DeleteFunc(guards, func(g ir.PolicyGuard) bool { return !isAddressList(g) })
+		if port.UDP {
+			lists = slices.DeleteFunc(lists, func(g ir.PolicyGuard) bool { return g.Name == "ipDeny" })
+		}
 		for i, g := range lists {
 			if g.Name == "ipDeny" { // A program can edit a blocklist every minute.
 				lists[i].Feature = new(*g.Feature)
@@ -69,18 +76,18 @@ func (p *pass) gatewayLists(port *ir.Listener, c *ir.FilterChain) (layers []laye
 
 func isAddressList(g ir.PolicyGuard) bool { return g.Name == "ipAllow" || g.Name == "ipDeny" }
 
-// coversStreams reports whether a policy has an IP list, also if it is rejected and has no guards left. The translation of another
-// gateway's policy names the TCP listeners itself.
-func coversStreams(l layer) bool {
+// streamLists reports which IP lists a policy has, also if it is rejected and has no guards left. The translation of another
+// gateway's policy names the listeners itself.
+func streamLists(l layer) (allows, denies bool) {
 	if api.IsForeignPolicy(l.Origin.Root().GroupKind()) {
-		return false
+		return false, false
 	}
 	spec, isPolicy := l.Origin.Spec.(*v1alpha1.RoutePolicySpec)
 	if !isPolicy {
-		return false
+		return false, false
 	}
 	namedLists, _ := api.AllowListsOf(l.Origin)
-	return spec.IPAllow != nil || spec.IPDeny != nil || namedLists != ""
+	return spec.IPAllow != nil || namedLists != "", spec.IPDeny != nil
 }
 
 func (p *pass) guardStream(l *ir.Listener, c *ir.FilterChain) *ir.FilterChain {
@@ -91,7 +98,7 @@ func (p *pass) guardStream(l *ir.Listener, c *ir.FilterChain) *ir.FilterChain {
 		if route.Kind == "Ingress" {
 			continue // A later stage ends the TLS passthrough of a guarded Ingress.
 		}
-		own, ok := p.addressLists(route, slices.Clip(inherited), l.UDP)
+		own, ok := p.addressLists(route, slices.Clip(inherited))
 		if !ok {
 			p.result.ClosedChains = append(p.result.ClosedChains, c)
 			return c
@@ -110,7 +117,7 @@ func (p *pass) guardStream(l *ir.Listener, c *ir.FilterChain) *ir.FilterChain {
 }
 
 // addressLists returns the IP lists of a stream route. It returns false if the route has a guard that cannot be applied.
-func (p *pass) addressLists(route snapshot.Ref, inherited []layer, udp bool) (lists []*ir.Feature, ok bool) {
+func (p *pass) addressLists(route snapshot.Ref, inherited []layer) (lists []*ir.Feature, ok bool) {
 	a := attachedRoute{layers: p.layers(&ir.Route{Origins: []ir.Origin{route}}, inherited)}
 	if found := reportAnnotations(a.layers, "close their connections"); found != nil {
 		p.result.Diagnostics = append(p.result.Diagnostics, found...)
@@ -129,7 +136,7 @@ func (p *pass) addressLists(route snapshot.Ref, inherited []layer, udp bool) (li
 			a.reportIfRequired(l, g)
 			switch {
 			case a.skips(l, g):
-			case targets.ClosesStream(g, udp):
+			case targets.ClosesStream(g):
 				p.reportStream(route, l, snapshot.Error, targets.UnusableStreamGuard)
 				return nil, false
 			case g.Feature.ControlsAccess():
@@ -166,7 +173,7 @@ func (p *pass) reportStream(route snapshot.Ref, l layer, severity snapshot.Sever
 }
 
 // reportOpenStream warns about each policy of the whole Gateway or ListenerSet with a guard that the route lacks, unless the route or
-// its listener has an allow list, or that policy targets them too.
+// its listener has an allow list, or that policy targets them too. An allow list does not replace an ipDeny.
 func (p *pass) reportOpenStream(c *ir.FilterChain, route snapshot.Ref, lists []*ir.Feature, udp bool) {
 	if c.TCP.Listener == "" {
 		return
@@ -186,14 +193,24 @@ func (p *pass) reportOpenStream(c *ir.FilterChain, route snapshot.Ref, lists []*
 		if isForeign(l.RoutePolicy) || l.isAnnotation() || !targets.LimitsAccess(l.RoutePolicy) {
 			continue
 		}
-		hasOnlyLists := !udp && coversStreams(l) && !slices.ContainsFunc(l.Guards, isOtherGuard)
-		if hasOnlyLists || slices.ContainsFunc(lists, covers) {
+		allows, denies := streamLists(l)
+		isOwnDenyList := func(f *ir.Feature) bool { return len(f.Addresses.Deny) > 0 && slices.Contains(f.Origins, l.Origin.Ref) }
+		// A translation names the listeners that get its lists. Where it does not, its source closes them.
+		isTranslation := api.IsForeignPolicy(l.Origin.Root().GroupKind()) && !l.Closed
+		hasOnlyLists := (allows || denies || isTranslation) && !slices.ContainsFunc(l.Guards, isOtherGuard)
+		isCovered := hasOnlyLists || slices.ContainsFunc(lists, covers)
+		lacksDenyList := udp && denies && !slices.ContainsFunc(lists, isOwnDenyList)
+		if isCovered && !lacksDenyList {
 			continue
 		}
 		if p.isClosedByForeignPolicy(c, route) {
 			return
 		}
-		message := fmt.Sprintf("only ipAllow and ipDeny cover TCP and TLS listeners, and no guard covers UDP, so %s lacks guards on listener %q of %s", route, c.TCP.Listener, c.Origins[0])
+		limit := "only ipAllow and ipDeny cover TCP and TLS listeners"
+		if udp {
+			limit = "only ipAllow covers UDP listeners"
+		}
+		message := fmt.Sprintf("%s, so %s lacks guards on listener %q of %s", limit, route, c.TCP.Listener, c.Origins[0])
 		p.result.Diagnostics = append(p.result.Diagnostics, l.Origin.About(snapshot.Warning, codeOpenStream, "spec.targetRefs", message, codeOpenStream.Cure))
 	}
 }

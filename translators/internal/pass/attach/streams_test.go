@@ -29,6 +29,7 @@ func TestPoliciesOfATCPChain(t *testing.T) {
 	}
 	rules := foreignLayer(api.KindSecurityPolicy, levelRoute, `"authorization": {"rules": [{"principal": {"clientCIDRs": []}}]}`, "authorization", "jwt")
 	translation := generatedFrom(rules.Origin, layerWith(levelRoute, "generated"))
+	translatedList := generatedFrom(rules.Origin, layerWith(levelHost, "generated", allowGuard))
 	detection := optionalLayer(foreignLayer(api.KindClientTrafficPolicy, levelHost, "", "clientIPDetection"))
 	for name, c := range map[string]struct {
 		attachments []ir.Attachment
@@ -52,8 +53,11 @@ func TestPoliciesOfATCPChain(t *testing.T) {
 		"replaced rules, an open route": {[]ir.Attachment{onRoute(foreignLayer(api.KindSecurityPolicy, levelRoute, "", "authorization")), onRoute(guards(denyGuard)),
 			onGateway(layerWith(levelHost, "gateway", passwordGuard))}, false, 1, "CH-ATTACH-015"},
 		"untranslated rules and a list": {[]ir.Attachment{onRoute(untranslatedLayer(foreignLayer(api.KindSecurityPolicy, levelRoute, "", "authorization", "jwt"))), onRoute(guards(allowGuard))}, false, 1, "CH-ATTACH-101"},
-		"an unknown address and a list": {[]ir.Attachment{onListener(detection), onRoute(guards(allowGuard))}, true, 1, "CH-ATTACH-020 CH-ATTACH-020"},
-		"an unknown address, no list":   {[]ir.Attachment{onListener(detection)}, false, 0, ""},
+		"untranslated typo": {[]ir.Attachment{onRoute(untranslatedLayer(foreignLayer(api.KindSecurityPolicy, levelRoute, "", "authorisation")))},
+			true, 0, "CH-ATTACH-020 CH-ATTACH-020"},
+		"translated list of the Gateway": {[]ir.Attachment{onGateway(rules), onGateway(translatedList), onListener(translatedList)}, false, 1, ""},
+		"an unknown address and a list":  {[]ir.Attachment{onListener(detection), onRoute(guards(allowGuard))}, true, 1, "CH-ATTACH-020 CH-ATTACH-020"},
+		"an unknown address, no list":    {[]ir.Attachment{onListener(detection)}, false, 0, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var s Stage
