@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/chancery-gateway/chancery/runtime/deploy"
@@ -27,9 +28,9 @@ func TestChartRendersEnvoyGatewayValues(t *testing.T) {
 		kinds string
 	}{
 		{"no permission by default", "{}", "httproutefilters", ""},
-		{"no webhook for an adopted class", "{envoyGateway: {enabled: true, classes: [a]}}", "gateway.envoyproxy.io", "ConfigMap ClusterRole"},
-		{"webhook", "{envoyGateway: {enabled: true}}", "gateway.envoyproxy.io", "ConfigMap ClusterRole ValidatingWebhookConfiguration"},
-		{"single namespace", "{envoyGateway: {enabled: true}, scope: {singleNamespace: true}}", "httproutefilters", "Role"},
+		{"no webhook for an adopted class", "{envoyGateway: {enabled: true, classes: [a]}}", "gateway.envoyproxy.io", "ConfigMap ClusterRole ValidatingAdmissionPolicy"},
+		{"webhook", "{envoyGateway: {enabled: true}}", "gateway.envoyproxy.io", "ConfigMap ClusterRole ValidatingAdmissionPolicy ValidatingWebhookConfiguration"},
+		{"single namespace", "{envoyGateway: {enabled: true}, scope: {singleNamespace: true}}", "httproutefilters", "Role ValidatingAdmissionPolicy"},
 		{"classes", "{envoyGateway: {enabled: true, classes: [a, b]}}", `"CHANCERY_ADOPT_GATEWAY_CLASSES","value":"a,b"`, "Deployment"},
 		{"classes while disabled", "{envoyGateway: {classes: [a]}}", "CHANCERY_ADOPT_GATEWAY_CLASSES", ""},
 		{"harmless extensions", "{envoyGateway: {enabled: true, harmlessExtensions: [shop/lua]}}", "shop/lua", "ConfigMap"},
@@ -48,6 +49,29 @@ func TestChartRendersEnvoyGatewayValues(t *testing.T) {
 				t.Errorf("%s is in %q, want %q", c.text, got, c.kinds)
 			}
 		})
+	}
+}
+
+func TestChartKeepsTheCRDsThatTheWasmModuleReads(t *testing.T) {
+	t.Parallel()
+	client := kubetest.NewClient(t, kubetest.Dedicated(t).Config())
+	read, unread := fmt.Sprintf(envoyGatewayCRD, "securitypolicies", "SecurityPolicy"), fmt.Sprintf(envoyGatewayCRD, "envoyproxies", "EnvoyProxy")
+	client.Apply(read + unread)
+	for _, o := range rendered(t, "chancery", "chancery", "{envoyGateway: {enabled: true}}") {
+		if strings.HasPrefix(o.GetKind(), "ValidatingAdmissionPolicy") {
+			client.Apply(asJSON(t, o.Object))
+			defer client.Delete(asJSON(t, o.Object))
+		}
+	}
+	tryDeletion := func(crd string) error {
+		o := kubetest.Objects(t, []byte(crd))[0]
+		return client.Of(o).Delete(t.Context(), o.GetName(), metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}})
+	}
+	testenv.Eventually(t, "the denial", func() bool {
+		return strings.Contains(fmt.Sprint(tryDeletion(read)), "envoyGateway.enabled")
+	})
+	if err := tryDeletion(unread); err != nil {
+		t.Errorf("the deletion of another CRD: %v", err)
 	}
 }
 

@@ -49,14 +49,14 @@ func (t *translation) authorization(f *sdk.Field) object {
 	return object{"authorization": compact(object{"allow": allow, "deny": deny})}
 }
 
-// impliedStreamRules returns the guards for the TCP and TLS listeners of a targeted Gateway.
+// impliedStreamRules returns the guards for the TCP, TLS and UDP listeners of a targeted Gateway.
 func (t *translation) impliedStreamRules() object {
 	f := t.spec.At("authorization")
 	guards := t.authorization(f)
 	if guards["authorization"] == nil {
 		return guards
 	}
-	t.warn(f, "the rules need HTTP, so the TCP and TLS listeners reject all connections", "give those listeners a SecurityPolicy with only clientCIDRs")
+	t.warn(f, "the rules need HTTP, so the TCP, TLS and UDP listeners reject all clients", "give those listeners a SecurityPolicy with only clientCIDRs")
 	return object{"ipDeny": everyAddress}
 }
 
@@ -87,9 +87,6 @@ func (t *translation) rule(f *sdk.Field) rule {
 		t.reportInexactClaims(r, jwt)
 	}
 	operation, cel, locations := f.At("operation"), f.At("cel"), principal.At("clientIPGeoLocations")
-	t.rejectIfEnabled(operation, "match the method or path in a named rule of the HTTPRoute, and target that rule with sectionName")
-	t.rejectIfEnabled(cel, "write the condition with clientCIDRs or jwt, or move it to an extAuth server")
-	t.rejectIfEnabled(locations, "list the ranges in clientCIDRs, or move the condition to an extAuth server")
 	hasCondition := len(r.addresses) > 0 || r.needsIdentity() || operation.IsSet() || cel.IsSet() || locations.IsSet()
 	if !hasCondition {
 		t.reportUnread(principal)

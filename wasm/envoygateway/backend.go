@@ -41,7 +41,6 @@ func tcpKeepalive(f *sdk.Field) object {
 }
 
 func (t *translation) loadBalancer(f *sdk.Field) object {
-	t.drop(f, "zoneAware", "endpointOverride", "backendUtilization", "dynamicModule")
 	algorithm := t.oneOf(f.At("type"), "LeastRequest", "RoundRobin", "ConsistentHash")
 	if algorithm == "ConsistentHash" {
 		return t.consistentHash(f.At("consistentHash"))
@@ -51,7 +50,6 @@ func (t *translation) loadBalancer(f *sdk.Field) object {
 }
 
 func (t *translation) consistentHash(f *sdk.Field) object {
-	t.dropUnless(f.At("tableSize"), "65537")
 	headers := f.At("headers").List()
 	balancer := object{"type": "Maglev"}
 	switch key := f.At("type").Text(); {
@@ -63,20 +61,11 @@ func (t *translation) consistentHash(f *sdk.Field) object {
 		balancer["header"] = headers[0].At("name").Text()
 	case key == "Cookie":
 		balancer["cookie"] = f.At("cookie", "name").Text()
-		t.drop(f.At("cookie"), "attributes")
-		if ttl := f.At("cookie", "ttl"); ttl.IsSet() {
-			t.unsupported(ttl, "Envoy hashes the cookie, but does not create it", "add a RoutePolicy with sessionPersistence")
-		}
 	default:
 		t.unsupported(f, "the hash key must be one header, one cookie or the client's address", "choose one of these keys")
 		return nil
 	}
 	return balancer
-}
-
-func (t *translation) circuitBreaker(f *sdk.Field) object {
-	t.drop(f, "maxRequestsPerConnection", "perEndpoint", "retryBudget")
-	return circuitLimits(f)
 }
 
 func circuitLimits(f *sdk.Field) object {
@@ -115,18 +104,14 @@ func (t *translation) healthCheck(parent *sdk.Field) object {
 		t.unsupported(f, "a probe cannot have its own port, method or body", "remove overrides, http.method and http.requestBody, or rely on readiness probes")
 		return nil
 	}
-	t.drop(f, "initialJitter", "healthCheckLog")
 	switch t.oneOf(f.At("type"), "HTTP", "TCP", "GRPC") {
 	case "HTTP":
-		t.drop(http, "expectedResponse", "retriableStatuses")
-		t.dropUnless(http.At("protocol"), `"Auto"`)
 		check["http"] = compact(object{
 			"path":             http.At("path").Text(),
 			"host":             cmp.Or(http.At("hostname").Text(), t.commonHostname()),
 			"expectedStatuses": t.statusCodes(http.At("expectedStatuses"), 200),
 		})
 	case "TCP":
-		t.drop(f.At("tcp"), "send", "receive")
 		check["tcp"] = object{}
 	case "GRPC":
 		check["grpc"] = compact(object{"service": f.At("grpc", "service").Text()})
@@ -137,10 +122,6 @@ func (t *translation) healthCheck(parent *sdk.Field) object {
 }
 
 func (t *translation) outlierDetection(f *sdk.Field) object {
-	t.drop(f, "failurePercentageThreshold")
-	t.dropUnless(f.At("consecutiveGatewayErrors"), "0")
-	t.dropUnless(f.At("consecutiveLocalOriginFailures"), "5")
-	t.dropUnless(f.At("splitExternalLocalOriginErrors"), "false")
 	markRead(f.At("alwaysEjectOneEndpoint")) // true is Chancery's behavior, and false is the API server's default.
 	if count, isSet := f.At("consecutive5XxErrors").Int(); isSet && count == 0 {
 		t.unsupported(f, "Chancery ejects endpoints only for consecutive 5xx responses", "set consecutive5XxErrors to at least 1")

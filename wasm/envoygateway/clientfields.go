@@ -45,7 +45,13 @@ func (p *policy) clientSettings(validation any) map[string]clientSetting {
 		if !f.IsSet() {
 			return
 		}
-		if value := translate(f); value != nil && len(f.Unread()) == 0 {
+		value := translate(f)
+		// An unread member of an object gets its own warning, and the setting stays: without proxyProtocol, every client would get 400.
+		isWellFormed := len(f.Unread()) == 0 || p.enterObject(f)
+		switch {
+		case !isWellFormed:
+			p.reportMisfit(f)
+		case value != nil:
 			all[name] = clientSetting{f, protocols, scopes, value}
 		}
 	}
@@ -53,7 +59,7 @@ func (p *policy) clientSettings(validation any) map[string]clientSetting {
 	tls, headers, timeouts := s.At("tls"), s.At("headers"), s.At("timeout", "http")
 	version := p.choice(object{"Auto": nil, "1.0": "1.0", "1.1": "1.1", "1.2": "1.2", "1.3": "1.3"})
 	if sdk.HostHas(abi.FeatureClientHeaders) {
-		set("removeRequestHeaders", overHTTP, forPort, headers.At("earlyRequestHeaders", "remove"), p.removedHeaders)
+		set("removeRequestHeaders", overHTTP, forPort, headers.At("earlyRequestHeaders"), p.removedHeaders)
 		// The header does not become the client's address, but it shows that a proxy is in front.
 		set("keepForwardingHeaders", overHTTP, forPort, s.At("clientIPDetection", "customHeader"), func(f *sdk.Field) any {
 			markRead(f)
@@ -73,7 +79,7 @@ func (p *policy) clientSettings(validation any) map[string]clientSetting {
 	set("maxTLSVersion", overTLS, forListener, tls.At("maxVersion"), version)
 	set("ciphers", overTLS, forListener, tls.At("ciphers"), p.filledList)
 	set("alpnProtocols", "HTTPS", forListener, tls.At("alpnProtocols"), p.filledList)
-	set("http3", "HTTPS", forListener, s.At("http3"), func(f *sdk.Field) any { return len(f.Keys()) == 0 })
+	set("http3", "HTTPS", forListener, s.At("http3"), func(*sdk.Field) any { return true })
 	set("idleTimeout", overHTTP, forPort, timeouts.At("idleTimeout"), p.clientTimeout)
 	set(streamIdleTimeout, overHTTP, 0, timeouts.At("streamIdleTimeout"), p.clientTimeout)
 	set("bufferLimitBytes", overTCP, forPort, s.At("connection", "bufferLimit"), func(f *sdk.Field) any { return p.bodyLimit(f)["maxBytes"] })
@@ -87,17 +93,7 @@ func (p *policy) clientSettings(validation any) map[string]clientSetting {
 		p.choice(object{"KeepUnchanged": "Keep", "RejectRequest": "Reject", "UnescapeAndRedirect": "UnescapeAndRedirect"}))
 	set("headersWithUnderscores", overHTTP, forPort|forListener, headers.At("withUnderscoresAction"),
 		p.choice(object{"Allow": "Allow", "DropHeader": "Drop", "RejectRequest": "Reject"}))
-
-	p.dropUnless(s.At("tcpKeepalive"), "{}") // Chancery always enables it.
-	p.dropUnless(s.At("connection", "maxAcceptPerSocketEvent"), "1")
-	for _, name := range []string{"maxConnectionDuration", "maxRequestsPerConnection"} {
-		if f := s.At("connection", "connectionLimit", name); f.IsSet() {
-			p.unsupported(f, "Chancery has one value for all Gateways", "set clients."+name+" in defaults.yaml of the ConfigMap chancery-defaults")
-		}
-	}
-	for _, f := range s.Unread() {
-		p.unsupported(f, "the field has no translation, or its value has the wrong type", "replace it as docs/guides/envoy-gateway-migration.md describes, or remove it")
-	}
+	p.reportUnread(s)
 	return all
 }
 
@@ -128,7 +124,7 @@ func (p *policy) clientValidation() any {
 	}
 	for _, f := range validation.Unread() {
 		isExact = false
-		p.unsupported(f, "a Gateway checks only the CA and the names of a certificate",
+		p.unsupported(f, "all of tls.clientValidation is left out, because a Gateway checks only the CA and the names of a certificate",
 			"list the clients in subjectAltNames instead, or check the certificate in the backend")
 	}
 	if !isExact {
@@ -174,7 +170,7 @@ func kindOfName(name string) string {
 
 // forwardedFor returns the field xForwardedFor, or an absent field if the policy finds the address in another way.
 func (p *policy) forwardedFor(detection *sdk.Field) *sdk.Field {
-	markRead(detection.At("directSourceIP"))
+	p.dropUnless(detection.At("directSourceIP"), "{}") // It is the default, and has no members.
 	f := detection.At("xForwardedFor")
 	switch {
 	case detection.At("customHeader").IsSet():
@@ -191,9 +187,15 @@ func (p *policy) forwardedFor(detection *sdk.Field) *sdk.Field {
 var headerName = regexp.MustCompile(`^[\w.-]+$`)
 
 // removedHeaders omits an invalid name, so that the other headers are still removed.
-func (p *policy) removedHeaders(list *sdk.Field) any {
+func (p *policy) removedHeaders(early *sdk.Field) any {
+	removals := early.At("remove").List()
+	for _, mutation := range early.At("mutations").List() {
+		if f := mutation.At("remove"); f.IsSet() {
+			removals = append(removals, f)
+		}
+	}
 	var names []string
-	for _, f := range list.List() {
+	for _, f := range removals {
 		if name := strings.ToLower(f.Text()); headerName.MatchString(name) && name != "host" {
 			names = append(names, name)
 		} else {
@@ -204,7 +206,7 @@ func (p *policy) removedHeaders(list *sdk.Field) any {
 		return nil
 	}
 	slices.Sort(names)
-	return names
+	return slices.Compact(names)
 }
 
 // trustedHops rejects 0, which reads as "trust no proxy", although Envoy Gateway treats it as 1.

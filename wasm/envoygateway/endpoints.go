@@ -40,7 +40,6 @@ func (s *source) addServices(out *sdk.Output, x *index) {
 	if s.oneOf(spec.At("type"), "Endpoints") == "" {
 		return
 	}
-	s.rejectIfEnabled(spec.At("fallback"), "remove the field, and give the Backend a weight in its routes")
 	endpoints := s.endpoints(spec.At("endpoints"))
 	protocol := s.appProtocol(spec.At("appProtocols"))
 	annotations := object{}
@@ -95,7 +94,6 @@ func (s *source) endpoints(list *sdk.Field) (endpoints []endpoint) {
 			e.hostname = name.Text()
 			s.warn(name, "not applied to host rewrites and health checks", "set the host in a URLRewrite filter and in the health check")
 		}
-		s.drop(f, "zone")
 		endpoints = append(endpoints, e)
 	}
 	// Another order of the same endpoints must not replace the cluster.
@@ -126,10 +124,6 @@ func (s *source) backendTLS(tls *sdk.Field, endpoints []endpoint, x *index) obje
 	var authorities []object
 	for _, ref := range tls.At("caCertificateRefs").List() {
 		authorities = append(authorities, object{"group": ref.At("group").Text(), "kind": s.required(ref.At("kind")), "name": s.required(ref.At("name"))})
-	}
-	s.rejectIfEnabled(tls.At("clientCertificateRef"), "move it to spec.tls.backend of the Gateway")
-	for _, name := range []string{"minVersion", "maxVersion", "ciphers", "ecdhCurves", "signatureAlgorithms", "alpnProtocols"} {
-		s.rejectIfEnabled(tls.At(name), "check that the server works with Envoy's default, and remove the field")
 	}
 	return compact(object{
 		"hostname":                s.serverName(tls, endpoints, x),

@@ -11,6 +11,9 @@ import (
 // serverTimeout is Envoy Gateway's default for the servers of guards.
 const serverTimeout = "10s"
 
+// defaultAuthBodyBytes is Envoy Gateway's default for bodyToExtAuth.maxRequestBytes.
+const defaultAuthBodyBytes = 32768
+
 func (t *translation) externalAuth(f *sdk.Field) object {
 	requestHeaders := t.headerNames(f.At("headersToExtAuth"))
 	http, grpc := f.At("http"), f.At("grpc")
@@ -27,7 +30,9 @@ func (t *translation) externalAuth(f *sdk.Field) object {
 		"requestHeaders": requestHeaders,
 		"failOpen":       f.At("failOpen").Bool(),
 		"statusOnError":  numberOr(f.At("statusOnError"), nil),
-		"maxBodyBytes":   numberOr(f.At("bodyToExtAuth", "maxRequestBytes"), nil),
+	}
+	if body := f.At("bodyToExtAuth"); body.IsSet() {
+		guard["maxBodyBytes"] = numberOr(body.At("maxRequestBytes"), defaultAuthBodyBytes)
 	}
 	if http.IsSet() {
 		path, isExact := t.authPath(f)
@@ -42,19 +47,16 @@ func (t *translation) externalAuth(f *sdk.Field) object {
 		guard["exactUrl"], guard["keepMethodAndHost"] = isExact, isExact
 		guard["require200"] = true
 		guard["responseHeaders"] = t.headerNames(http.At("headersToBackend"))
-		t.drop(f, "contextExtensions") // Envoy sends them only over gRPC.
+		t.dropUnless(f.At("contextExtensions"), "[]") // Envoy sends them only over gRPC.
 	} else {
 		server["url"] = t.authServerURL(grpc)
 		guard["grpc"] = server
 		guard["contextExtensions"] = ifSet(f.At("contextExtensions"), t.contextExtensions)
 	}
-	t.rejectIfEnabled(f.At("recomputeRoute"), helpRecomputeRoute)
-	t.rejectIfEnabled(f.At("includeRouteMetadata"), "pass the values that the server needs in contextExtensions, and remove the field")
 	return compact(guard)
 }
 
 func (t *translation) authServerURL(server *sdk.Field) string {
-	t.drop(server, "backendSettings")
 	s, _ := t.service(server, "name one Service, or give each route a RoutePolicy with the server's URL in externalAuth")
 	// Without the suffix, a missing Service such as auth.dev would resolve in public DNS.
 	return fmt.Sprintf("http://%s.%s.svc:%d", s.name, s.namespace, s.port)

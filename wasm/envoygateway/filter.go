@@ -26,11 +26,6 @@ func applyFilters(t *sdk.Target, out *sdk.Output) error {
 
 func (s *source) applyFilter(r *sdk.Route) {
 	spec := s.Field("spec")
-	s.rejectIfEnabled(spec.At("matches"), "match the Cookie header with a regular expression in the HTTPRoute's rule, and remove the field")
-	if f := spec.At("credentialInjection"); f.IsSet() && f.JSON() != "false" {
-		s.unsupported(f, "a filter cannot read a Secret",
-			"use requestHeaders.fromSecret of a RoutePolicy, with the credential in the Secret's key header-value, and remove the field")
-	}
 	s.rewriteURL(spec.At("urlRewrite"), r)
 	if f := spec.At("directResponse"); f.IsSet() {
 		s.respond(f, r)

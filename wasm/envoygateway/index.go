@@ -75,11 +75,12 @@ func (x *index) winner(t target) *policy {
 	return x.winners[t]
 }
 
-// qualifiedKind returns the full name of a kind of the Gateway API, and whether the manifest reads it. A parentRef can name any
+// qualifiedKind returns the full name of a kind of the Gateway API, and whether the module may read it. A parentRef can name any
 // other kind, such as the Service of a mesh, and looking that up would fail the call.
 func qualifiedKind(kind string) (name string, isRead bool) {
-	read := []string{"Gateway", "ListenerSet", "HTTPRoute", "GRPCRoute", "TCPRoute", "ReferenceGrant", "BackendTLSPolicy"}
-	return kind + "." + groupGatewayAPI, slices.Contains(read, kind)
+	read := []string{"Gateway", "ListenerSet", "HTTPRoute", "GRPCRoute", "TCPRoute", "UDPRoute", "ReferenceGrant", "BackendTLSPolicy"}
+	name = kind + "." + groupGatewayAPI
+	return name, slices.Contains(read, kind) && sdk.MayRead(name)
 }
 
 func (x *index) list(kind, namespace string) []*apiObject {

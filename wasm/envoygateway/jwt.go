@@ -2,12 +2,11 @@ package main
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/wasm/sdk"
 )
-
-const helpRecomputeRoute = "give each group of clients its own path or host, restrict that with authorization, and remove the field"
 
 // tokenLocation is an entry of a JWT provider's "from" in a RoutePolicy.
 type tokenLocation struct {
@@ -31,16 +30,14 @@ func (t *translation) jwt(f *sdk.Field) object {
 		t.unsupported(f, "there is no provider", "write a list in providers")
 		return nil
 	}
-	t.rejectIfEnabled(f.At("failOpen"), "use optional, which admits a request without a token but rejects an invalid token")
 	return compact(object{"providers": providers, "optional": f.At("optional").Bool()})
 }
 
 func (t *translation) jwtProvider(f *sdk.Field) object {
 	markRead(f.At("name")) // Only authorization rules use it.
-	t.rejectIfEnabled(f.At("recomputeRoute"), helpRecomputeRoute)
 	var claims []object
 	for _, c := range f.At("claimToHeaders").List() {
-		claims = append(claims, object{"claim": literal(t.required(c.At("claim"))), "header": t.required(c.At("header"))})
+		claims = append(claims, object{"claim": literal(t.claimName(c)), "header": t.required(c.At("header"))})
 	}
 	provider := object{
 		"issuer":          literal(f.At("issuer").Text()),
@@ -55,7 +52,6 @@ func (t *translation) jwtProvider(f *sdk.Field) object {
 	case remote.IsSet():
 		url := t.required(remote.At("uri"))
 		t.checkServerOf(url, remote)
-		t.drop(remote, "failedRefetchDuration")
 		provider["remoteJwks"] = object{"url": url, "timeout": serverTimeout}
 		provider["cacheDuration"] = cmp.Or(remote.At("cacheDuration").Text(), "300s")
 	case !isInline(local):
@@ -64,6 +60,29 @@ func (t *translation) jwtProvider(f *sdk.Field) object {
 		provider["jwks"] = t.required(local.At("inline"))
 	}
 	return compact(provider)
+}
+
+// claimName returns the claim of an entry of claimToHeaders as a RoutePolicy names it.
+func (t *translation) claimName(entry *sdk.Field) string {
+	claim, path := entry.At("claim"), entry.At("claimPath")
+	if !path.IsSet() {
+		return t.required(claim)
+	}
+	if claim.IsSet() {
+		t.unsupported(claim, "claimPath is set too", "remove one of the two fields")
+	}
+	keys := texts(path)
+	hasBackslash := strings.Contains(strings.Join(keys, ""), `\`)
+	for i, key := range keys {
+		keys[i] = strings.ReplaceAll(key, ".", `\.`)
+	}
+	name := strings.Join(keys, ".")
+	// Without an escaped dot, a RoutePolicy reads a name such as "urn:user.id" as one key.
+	readsAsURI := len(keys) > 1 && strings.Contains(name, ":") && !strings.Contains(name, `\.`)
+	if name == "" || slices.Contains(keys, "") || hasBackslash || readsAsURI {
+		t.unsupported(path, "a RoutePolicy cannot name this claim", "use keys without a backslash, and without a colon if the claim is nested")
+	}
+	return name
 }
 
 func (t *translation) tokenLocations(f *sdk.Field) (from []tokenLocation) {

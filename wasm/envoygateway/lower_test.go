@@ -43,6 +43,18 @@ func TestTargetsAndPrecedence(t *testing.T) {
 			other: manifest(kindSecurityPolicy, "shop/a", "", "targetRef: {kind: Gateway, name: edge, sectionName: db}, authorization: {}"),
 			want:  "{}, {targetRefs: [{sectionName: db}], ipDeny: null}",
 		},
+		{
+			name: "UDP listener",
+			spec: "targetRef: {kind: Gateway, name: names}, " + password + ", authorization: {rules: [{action: Allow, " + office + "}]}",
+			want: "{basicAuth: {}}, {targetRefs: [{sectionName: dns}], ipAllow: [10.0.0.0/8], basicAuth: null}",
+		},
+		{
+			name: "selected UDPRoute",
+			spec: "targetSelectors: [{kind: UDPRoute, matchLabels: {tier: dns}}], authorization: {rules: [{action: Allow, " + office + "}]}",
+			want: "{targetRefs: [{kind: UDPRoute, name: dns}], ipAllow: [10.0.0.0/8], skipGuards: [ipAllow, ipDeny, authorization]}",
+		},
+		{name: "empty policy on a UDPRoute", spec: "targetRef: {kind: UDPRoute, name: dns}", want: "{skipGuards: null}"},
+		{name: "TLSRoute", spec: "targetRef: {kind: TLSRoute, name: db}", reports: "error targetRef.kind"},
 		{name: "empty policy on a TCPRoute", spec: "targetRef: {kind: TCPRoute, name: db}", want: "{skipGuards: null}"},
 		{
 			name:    "inherited CORS",
@@ -55,6 +67,7 @@ func TestTargetsAndPrecedence(t *testing.T) {
 }
 
 func TestMergeType(t *testing.T) {
+	const denyOffice = "authorization: {rules: [{action: Deny, " + office + "}]}"
 	checkPolicies(t, kindSecurityPolicy, []policyCase{
 		{
 			name:  "other guards stay",
@@ -100,6 +113,18 @@ func TestMergeType(t *testing.T) {
 			want:  "{skipGuards: null}",
 		},
 		{name: "no parent in another namespace", spec: "targetRef: {kind: HTTPRoute, name: guest}, mergeType: JSONMerge, " + token, want: "{skipGuards: null}"},
+		{
+			name:  "UDPRoute merges only with its own listener",
+			spec:  "targetRef: {kind: UDPRoute, name: dns}, mergeType: JSONMerge, authorization: {defaultAction: Allow}",
+			other: manifest(kindSecurityPolicy, "shop/a", "", "targetRef: {kind: Gateway, name: names, sectionName: dns}, "+denyOffice),
+			want:  "{ipDeny: [10.0.0.0/8]}",
+		},
+		{
+			name:  "address after a logout is replaced as a whole",
+			spec:  "mergeType: StrategicMerge, oidc: {postLogoutRedirect: {uri: 'https://a.test/'}}",
+			other: manifest(kindSecurityPolicy, "shop/a", "", onGateway+"oidc: {"+login+", postLogoutRedirect: {disabled: true}}"),
+			want:  "{oidc: {postLogoutRedirectUrl: 'https://a.test/'}}",
+		},
 		{name: "on a listener", spec: onListener + "mergeType: JSONMerge", reports: "error mergeType"},
 	})
 }

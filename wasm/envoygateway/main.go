@@ -1,8 +1,8 @@
 // Command envoygateway is the Wasm module that translates the policies and filters of Envoy Gateway. It uses only the public SDK.
 // See docs/guides/envoy-gateway-migration.md.
 //
-// Start with lower.go, which turns each policy into RoutePolicies. A field that no code reads is reported as unsupported, so read a
-// field only to apply it or to report it.
+// Start with lower.go, which turns each policy into RoutePolicies. A field that no code reads is reported by its class in
+// fields.go, so read a field only to apply it or to report it.
 package main
 
 import (

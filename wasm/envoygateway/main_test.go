@@ -13,7 +13,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	err := sdk.Configure([]byte(`{"settings": {"clientIds": {"shop/client": "from-settings"},
+	err := sdk.Configure([]byte(`{"features": ["client-headers"], "settings": {"clientIds": {"shop/client": "from-settings"},
 		"issuers": {"https://id": {"authorizationUrl": "https://id/auth", "tokenUrl": "https://id/token"}}}}`))
 	if err != nil {
 		panic(err)
@@ -56,6 +56,8 @@ var site = []abi.Item{
 	manifest("Gateway", "shop/edge", "labels: {tier: edge}", "listeners: [{name: http, protocol: HTTP}, {name: https, protocol: HTTPS},"+
 		"{name: other, protocol: HTTP, hostname: '*.other'}, {name: db, protocol: TCP}]"),
 	manifest("HTTPRoute", "shop/web", "labels: {tier: web}", "parentRefs: [{name: edge}], hostnames: [shop.test]"),
+	manifest("Gateway", "shop/names", "", "listeners: [{name: http, protocol: HTTP}, {name: dns, protocol: UDP}]"),
+	manifest("UDPRoute", "shop/dns", "labels: {tier: dns}", "parentRefs: [{name: names}]"),
 	manifest("HTTPRoute", "shop/guest", "", "parentRefs: [{kind: ListenerSet, name: set, namespace: infra}]"),
 	manifest("HTTPRoute", "infra/web", "labels: {tier: web}", ""),
 	manifest("ListenerSet", "infra/set", "", "parentRef: {name: edge}"),
@@ -63,8 +65,7 @@ var site = []abi.Item{
 	manifest("BackendTLSPolicy", "shop/tls", "", "targetRefs: [{kind: Service, name: secure}]"),
 }
 
-// run returns the operations, and the diagnostics about the object p as "SEVERITY PATH".
-func run(t *testing.T, request abi.Request) ([]abi.Operation, string) {
+func respond(t *testing.T, request abi.Request) abi.Response {
 	t.Helper()
 	text, err := json.Marshal(request)
 	if err != nil {
@@ -74,6 +75,13 @@ func run(t *testing.T, request abi.Request) ([]abi.Operation, string) {
 	if err := yaml.Unmarshal(sdk.Run(text), &response); err != nil || response.Error != nil {
 		t.Fatal(err, response.Error)
 	}
+	return response
+}
+
+// run returns the operations, and the diagnostics about the object p as "SEVERITY PATH".
+func run(t *testing.T, request abi.Request) ([]abi.Operation, string) {
+	t.Helper()
+	response := respond(t, request)
 	if len(response.Diagnostics) > maxDiagnostics {
 		t.Errorf("the host would reject %d diagnostics", len(response.Diagnostics))
 	}

@@ -116,6 +116,9 @@ func mergeObjects(prefix string, parent, own object, mergeType string) object {
 		case nil: // The API server removes a null.
 		case object:
 			inherited, _ := parent[name].(object)
+			if mergeType == strategicMerge && prefix+name == "oidc.postLogoutRedirect" {
+				inherited = nil // Its members exclude each other, so Envoy Gateway replaces it as a whole.
+			}
 			merged[name] = mergeObjects(prefix+name+".", inherited, value, mergeType)
 		case []any:
 			inherited, _ := parent[name].([]any)

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/wasm/sdk"
 )
@@ -10,28 +11,24 @@ import (
 func (t *translation) oidc(f *sdk.Field) object {
 	endpoints, issuer := t.endpoints(f.At("provider"))
 	t.checkServerOf(cmp.Or(endpoints.Token, issuer), f.At("provider"))
-	t.drop(f, "cookieNames", "cookieConfig", "denyRedirect", "defaultTokenTTL", "defaultRefreshTokenTTL", "csrfTokenTTL")
-	t.dropUnless(f.At("refreshToken"), "true")
-	t.dropUnless(f.At("disableTokenEncryption"), "false")
-	// The provider can decide by the resource, and a backend trusts the header of a forwarded token.
-	t.rejectIfEnabled(f.At("resources"), "add resource=URI to the query of provider.authorizationEndpoint, and remove the field")
-	t.rejectIfEnabled(f.At("forwardIDToken"), "use forwardAccessToken or a JWT provider's claimToHeaders, and remove the field")
+	t.reportField(f.At("cookieNames")) // divideProviders reads the names, but they are not applied.
 	if pass := f.At("passThroughAuthHeader"); pass.Bool() && !t.spec.At("jwt").IsSet() {
 		t.unsupported(pass, "no JWT provider verifies the header", "add jwt to the policy, or remove the field")
 	}
 	return compact(object{
-		"issuer":               issuer,
-		"authorizationUrl":     endpoints.Authorization,
-		"token":                compact(object{"url": endpoints.Token, "timeout": serverTimeout}),
-		"endSessionUrl":        endpoints.EndSession,
-		"clientId":             t.clientID(f),
-		"clientSecretRef":      t.secretRef(f.At("clientSecret")),
-		"clientAuthentication": "Basic",
-		"scopes":               texts(f.At("scopes")),
-		"redirectPath":         t.redirectPath(f.At("redirectURL")),
-		"logoutPath":           cmp.Or(f.At("logoutPath").Text(), "/logout"),
-		"cookieDomain":         f.At("cookieDomain").Text(),
-		"forwardAccessToken":   f.At("forwardAccessToken").Bool(),
+		"issuer":                issuer,
+		"authorizationUrl":      endpoints.Authorization,
+		"token":                 compact(object{"url": endpoints.Token, "timeout": serverTimeout}),
+		"endSessionUrl":         endpoints.EndSession,
+		"clientId":              t.clientID(f),
+		"clientSecretRef":       t.secretRef(f.At("clientSecret")),
+		"clientAuthentication":  "Basic",
+		"scopes":                texts(f.At("scopes")),
+		"redirectPath":          t.redirectPath(f.At("redirectURL")),
+		"logoutPath":            cmp.Or(f.At("logoutPath").Text(), "/logout"),
+		"postLogoutRedirectUrl": t.postLogoutRedirect(f.At("postLogoutRedirect", "uri")),
+		"cookieDomain":          f.At("cookieDomain").Text(),
+		"forwardAccessToken":    f.At("forwardAccessToken").Bool(),
 	})
 }
 
@@ -82,6 +79,22 @@ func (t *translation) helpClientID(oidc *sdk.Field) string {
 	return fmt.Sprintf(`add {"clientIds": {%q: "ID"}} to the Wasm module's settings, with the Secret's client-id`, key)
 }
 
+// requestHost is Envoy's variable for the host of a request.
+const requestHost = "%REQ(:authority)%"
+
+// postLogoutRedirect returns a URL, or a path for an address on the request's host. Another variable in the URI leaves the default.
+func (t *translation) postLogoutRedirect(uri *sdk.Field) string {
+	address := uri.Text()
+	if host, path := splitURL(address); host == requestHost {
+		address = path
+	}
+	if hasEnvoyVariable(address) {
+		t.warn(uri, "not applied: only the scheme and the whole host can come from the request", "write a fixed URL, or https://"+requestHost+"/PATH")
+		return ""
+	}
+	return strings.ReplaceAll(address, "%%", "%")
+}
+
 func (t *translation) redirectPath(f *sdk.Field) string {
 	if !f.IsSet() {
 		return "/oauth2/callback"
@@ -90,7 +103,7 @@ func (t *translation) redirectPath(f *sdk.Field) string {
 	switch {
 	case path == "/":
 		t.unsupported(f, "the URL has no path", "write a URL such as https://shop.example.com/oauth2/callback")
-	case host != "%REQ(:authority)%" && host != t.commonHostname():
+	case host != requestHost && host != t.commonHostname():
 		t.warn(f, "the callback uses the host of each request instead of "+host, "register https://HOST"+path+" with the provider for each host of the routes")
 	}
 	return path

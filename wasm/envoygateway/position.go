@@ -43,7 +43,7 @@ func (x *index) positionOf(t target) position {
 			isStream:  slices.Contains(x.streamListeners(t), t),
 		}
 	}
-	at := position{isStream: t.Kind == "TCPRoute"}
+	at := position{isStream: t.Kind == "TCPRoute" || t.Kind == "UDPRoute"}
 	if t.Section != "" {
 		at.ofRoute = x.winner(t.whole())
 	}
@@ -91,7 +91,7 @@ func (x *index) listenersOf(route target) (found []target) {
 		port := ref.At("port")
 		for _, l := range listeners {
 			fitsPort := !port.IsSet() || port.JSON() == l.At("port").JSON()
-			fitsProtocol := isStreamListener(l) == (route.Kind == "TCPRoute")
+			fitsProtocol := takesKind(l, route.Kind)
 			if fitsPort && fitsProtocol && servesAny(l.At("hostname").Text(), hostnames) {
 				found = append(found, parent.section(l.At("name").Text()))
 			}
@@ -112,21 +112,27 @@ func servesAny(listenerHost string, routeHosts []string) bool {
 	})
 }
 
-func isStreamListener(listener *sdk.Field) bool {
-	protocol := listener.At("protocol").Text()
-	return protocol == "TCP" || protocol == "TLS"
+// takesKind reports whether a route of the kind can attach to the listener.
+func takesKind(listener *sdk.Field, kind string) bool {
+	switch listener.At("protocol").Text() {
+	case "TCP", "TLS":
+		return kind == "TCPRoute"
+	case "UDP":
+		return kind == "UDPRoute"
+	}
+	return kind == "HTTPRoute" || kind == "GRPCRoute"
 }
 
 func (x *index) streamListeners(parent target) (found []target) {
 	for _, l := range x.specOf(parent).At("listeners").List() {
-		if isStreamListener(l) {
+		if !takesKind(l, "HTTPRoute") {
 			found = append(found, parent.section(l.At("name").Text()))
 		}
 	}
 	return found
 }
 
-// impliedListeners returns the TCP and TLS listeners of the targeted Gateways and ListenerSets. Envoy Gateway applies authorization
+// impliedListeners returns the TCP, TLS and UDP listeners of the targeted Gateways and ListenerSets. Envoy Gateway applies authorization
 // to them, and a RoutePolicy covers them only by name. On the overruled ones, another policy's rules apply.
 func (p *policy) impliedListeners(x *index) (guarded, overruled []target) {
 	for _, t := range p.targets {

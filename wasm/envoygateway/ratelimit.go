@@ -9,9 +9,6 @@ import (
 
 // rateLimits returns a localRateLimit for each rule that has an equivalent.
 func (t *translation) rateLimits(f *sdk.Field) (limits []object) {
-	if global := f.At("global"); global.IsSet() {
-		t.unsupported(global, "Chancery does not configure a rate limit service", "use rateLimit.local, or a RoutePolicy with globalRateLimit and the rateLimitServer of chancery-defaults")
-	}
 	if t.oneOf(f.At("type"), "Local", "Global") != "Local" {
 		markRead(f.At("local")) // The deprecated type turns the other list off.
 		return nil
@@ -50,10 +47,6 @@ func (t *translation) rateLimit(rule *sdk.Field) object {
 			"use one Distinct header or a Distinct sourceCIDR of 0.0.0.0/0, and match paths and methods in a rule of the HTTPRoute")
 		return nil
 	}
-	t.drop(rule, "cost")
-	t.drop(rule.At("limit"), "fromMetadata")
-	t.dropUnless(rule.At("shared"), "false")
-	t.dropUnless(rule.At("xRateLimitHeaders"), `"DraftVersion03"`)
 	limit["requests"], limit["unit"] = requests, unit
 	return limit
 }

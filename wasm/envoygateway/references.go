@@ -50,7 +50,6 @@ func (t *translation) service(server *sdk.Field, help string) (s service, ok boo
 		return s, false
 	}
 	t.oneOf(ref.At("group"), "core")
-	t.rejectIfEnabled(ref.At("fallback"), "remove the field")
 	if weight, isSet := ref.At("weight").Int(); isSet && weight == 0 {
 		t.unsupported(ref.At("weight"), "the only server has the weight 0", "remove the field")
 	}
@@ -72,7 +71,6 @@ func (t *translation) service(server *sdk.Field, help string) (s service, ok boo
 
 // checkServerOf accepts backendRefs next to a URL only if both name the same server, because Chancery connects to the URL's host.
 func (t *translation) checkServerOf(url string, server *sdk.Field) {
-	t.drop(server, "backendSettings")
 	if len(backendRefs(server)) == 0 {
 		return
 	}

@@ -39,7 +39,7 @@ func (t *translation) errorPage(f *sdk.Field) object {
 	response, matches := f.At("response"), f.At("match", "statusCodes").List()
 	status, _ := response.At("statusCode").Int()
 	hasNoBody := !response.At("body").IsSet() || status/100 == 3 || status == 204 || status == 205
-	if hasNoBody || len(matches) == 0 || f.At("match", "responseHeaders").IsSet() {
+	if hasNoBody || len(matches) == 0 {
 		t.unsupported(f, "an error page must match only status codes, must have a body, and cannot redirect", "use match.statusCodes and response.body.inline")
 		return nil
 	}
@@ -54,14 +54,24 @@ func (t *translation) errorPage(f *sdk.Field) object {
 		codes = append(codes, t.statusRange(match, first, last, 400)...)
 	}
 	body, ok := t.body(response.At("body"))
+	from := errorSenders[t.oneOf(f.At("source"), "All", "Local", "Backend")]
 	if !ok || len(codes) == 0 {
 		return nil
 	}
-	t.drop(response, "header")
+	// Without one of its conditions, the page would replace further responses.
+	isCondition := func(unread *sdk.Field) bool { return !strings.HasPrefix(unread.Path(), response.Path()+".") }
+	if i := slices.IndexFunc(f.Unread(), isCondition); i >= 0 {
+		t.unsupported(f, "the page is left out, because "+f.Unread()[i].Path()+" has no translation", "match only status codes")
+		return nil
+	}
+	if from == "" {
+		t.unsupported(f, "the page is left out, because its source is not supported", "correct or remove source")
+		return nil
+	}
 	slices.Sort(codes)
 	return compact(object{
 		"codes":       slices.Compact(codes),
-		"from":        errorSenders[t.oneOf(f.At("source"), "All", "Local", "Backend")],
+		"from":        from,
 		"status":      numberOr(response.At("statusCode"), nil),
 		"contentType": response.At("contentType").Text(),
 		"body":        body,

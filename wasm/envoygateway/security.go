@@ -36,8 +36,6 @@ func (t *translation) security() []object {
 	if spec["oidc"] != nil && spec["jwt"] != nil {
 		specs = t.combineLoginAndJWT(spec)
 	}
-	t.rejectIfEnabled(t.spec.At("apiKeyAuth"), "give each route a RoutePolicy with apiKey, whose Secret lists client:key lines under api-keys")
-	t.rejectIfEnabled(t.spec.At("csrf"), "check the Origin header in the backend or in an extAuth server, and remove the field")
 	t.reportUnread(t.spec)
 	return t.withPrecedence(specs...)
 }

@@ -14,6 +14,14 @@ const (
 	office   = "principal: {clientCIDRs: [10.0.0.0/8]}"
 )
 
+func claimAt(path string) string {
+	return "jwt: {providers: [{" + provider + ", claimToHeaders: [{header: h, claimPath: " + path + "}]}]}"
+}
+
+func logoutTo(uri string) string {
+	return "oidc: {" + login + ", postLogoutRedirect: {uri: '" + uri + "'}}"
+}
+
 func TestGuardsAreTranslated(t *testing.T) {
 	checkPolicies(t, kindSecurityPolicy, []policyCase{
 		{
@@ -87,6 +95,26 @@ func TestGuardsAreTranslated(t *testing.T) {
 			want:    "{oidc: {idToken: {issuer: a, from: null}}, jwt: null}",
 			reports: "warning oidc.cookieNames",
 		},
+		{name: "body without a size", spec: "extAuth: {grpc: {" + server + "}, bodyToExtAuth: {}}", want: "{externalAuth: {maxBodyBytes: 32768}}"},
+		{
+			name: "body as text",
+			spec: "extAuth: {grpc: {" + server + "}, bodyToExtAuth: {maxRequestBytes: 9, packAsBytes: false}}",
+			want: "{externalAuth: {maxBodyBytes: 9}}",
+		},
+		{name: "nested claim", spec: claimAt("[a, b]"), want: "{jwt: {providers: [{claimsToHeaders: [{claim: a.b, header: h}]}]}}"},
+		{name: "claim with a URI", spec: claimAt("['https://a.test/b', c]"), want: `{jwt: {providers: [{claimsToHeaders: [{claim: 'https://a\.test/b.c'}]}]}}`},
+		{name: "URL after a logout", spec: logoutTo("https://a.test/a%%20b"), want: "{oidc: {postLogoutRedirectUrl: 'https://a.test/a%20b'}}"},
+		{
+			name: "path after a logout",
+			spec: logoutTo("%REQ(x-forwarded-proto)%://%REQ(:authority)%/bye"),
+			want: "{oidc: {postLogoutRedirectUrl: /bye}}",
+		},
+		{
+			name:    "header after a logout",
+			spec:    logoutTo("https://a.test/%REQ(x-tenant)%"),
+			want:    "{oidc: {postLogoutRedirectUrl: null}}",
+			reports: "warning oidc.postLogoutRedirect.uri",
+		},
 		{name: "denial by default", spec: "authorization: {}", want: "{ipDeny: [0.0.0.0/0, '::/0']}"},
 		{
 			name: "first address rule wins",
@@ -134,6 +162,8 @@ func TestUnsupportedGuardsGiveAnErrorAndNoRoutePolicy(t *testing.T) {
 		{name: "unknown field", spec: password + ", waf: {}", reports: "error waf"},
 		{name: "unknown nested field", spec: "jwt: {providers: [{" + provider + ", audience: [a]}]}", reports: "error jwt.providers[0].audience"},
 		{name: "wrong type", spec: "jwt: {providers: [{" + provider + ", audiences: a}]}", reports: "error jwt.providers[0].audiences"},
+		{name: "nested claim below a URN", spec: claimAt("['urn:user', id]"), reports: "error jwt.providers[0].claimToHeaders[0].claimPath"},
+		{name: "claim with a backslash", spec: claimAt(`['a\', b]`), reports: "error jwt.providers[0].claimToHeaders[0].claimPath"},
 		{name: "API keys", spec: "apiKeyAuth: {}", reports: "error apiKeyAuth"},
 		{name: "CSRF", spec: "csrf: {}", reports: "error csrf"},
 		{name: "Secret of another namespace", spec: "basicAuth: {users: {name: u, namespace: infra}}", reports: "error basicAuth.users.namespace"},

@@ -47,37 +47,6 @@ func (s *source) unsupported(f *sdk.Field, reason, help string) {
 	s.report(&s.errors, f, "cannot be translated: "+reason, help)
 }
 
-const noEquivalent = "Chancery has no equivalent of this field"
-
-// rejectIfEnabled reports a field as unsupported unless it is absent or false.
-func (s *source) rejectIfEnabled(f *sdk.Field, help string) {
-	if f.IsSet() && f.JSON() != "false" {
-		s.unsupported(f, noEquivalent, help)
-	}
-}
-
-// drop warns about known members that cannot change who is admitted.
-func (s *source) drop(parent *sdk.Field, names ...string) {
-	for _, name := range parent.Keys() {
-		if slices.Contains(names, name) {
-			s.dropUnless(parent.At(name), "{}")
-		}
-	}
-}
-
-// dropUnless is drop for a field with a value that needs no warning, such as the default that the API server fills in.
-func (s *source) dropUnless(f *sdk.Field, defaultJSON string) {
-	if f.IsSet() && f.JSON() != defaultJSON {
-		s.warn(f, "not applied: "+noEquivalent, "check that the routes work without it, and then remove it")
-	}
-}
-
-func (s *source) reportUnread(f *sdk.Field) {
-	for _, unread := range f.Unread() {
-		s.unsupported(unread, "the field is unknown, or its value has the wrong type", "write the field as Envoy Gateway 1.9 defines it, or remove it")
-	}
-}
-
 // oneOf reads an enumeration whose default is the first value. It returns "" for an unsupported value.
 func (s *source) oneOf(f *sdk.Field, values ...string) string {
 	value := cmp.Or(f.Text(), values[0])

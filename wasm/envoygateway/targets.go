@@ -66,18 +66,17 @@ var bindingFields = []string{"targetRef", "targetRefs", "targetSelectors", "merg
 
 // targetKind returns "" for a kind that the translation cannot target.
 func (p *policy) targetKind(ref *sdk.Field) string {
-	kinds := []string{"Gateway", "ListenerSet", "HTTPRoute", "GRPCRoute"}
-	switch p.Kind {
-	case kindSecurityPolicy:
-		kinds = append(kinds, "TCPRoute")
-	case kindClientPolicy:
-		kinds = []string{"Gateway", "ListenerSet"}
-	}
-	p.oneOf(ref.At("group"), groupGatewayAPI)
-	if p.required(ref.At("kind")) == "" {
+	table, kind := tables[p.Kind], ref.At("kind")
+	if lists(table.ignoredTargets, kind.Text()) {
+		markRead(ref.At("group"))
+		p.warn(kind, "not applied: the policy has no effect on a "+kind.Text(), "target Gateways or HTTP routes, or write a RoutePolicy")
 		return ""
 	}
-	return p.oneOf(ref.At("kind"), kinds...)
+	p.oneOf(ref.At("group"), groupGatewayAPI)
+	if p.required(kind) == "" {
+		return ""
+	}
+	return p.oneOf(kind, strings.Fields(table.targets)...)
 }
 
 func (p *policy) selected(selector *sdk.Field, x *index) (targets []target) {

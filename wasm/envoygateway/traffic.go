@@ -15,7 +15,7 @@ import (
 func (t *translation) traffic() []object {
 	s := t.spec
 	if t.isStream {
-		t.warn(s, "not applied to TCP and TLS listeners: traffic settings need HTTP", "remove those targets")
+		t.warn(s, "not applied to TCP, TLS and UDP listeners: traffic settings need HTTP", "remove those targets")
 		return nil
 	}
 	spec := compact(object{
@@ -23,7 +23,7 @@ func (t *translation) traffic() []object {
 		"backend":          t.backend(),
 		"retry":            ifSet(s.At("retry"), t.retry),
 		"loadBalancer":     ifSet(s.At("loadBalancer"), t.loadBalancer),
-		"circuitBreaker":   ifSet(s.At("circuitBreaker"), t.circuitBreaker),
+		"circuitBreaker":   ifSet(s.At("circuitBreaker"), circuitLimits),
 		"healthCheck":      t.healthCheck(s.At("healthCheck")),
 		"outlierDetection": ifSet(s.At("healthCheck", "passive"), t.outlierDetection),
 		"bodyLimit":        ifSet(s.At("requestBuffer", "limit"), t.requestBuffer),
@@ -46,7 +46,6 @@ func (t *translation) traffic() []object {
 	for _, limit := range t.rateLimits(s.At("rateLimit")) {
 		specs = append(specs, object{"localRateLimit": limit, "optionalGuards": []string{"localRateLimit"}})
 	}
-	t.drop(s, "faultInjection", "bandwidthLimit", "admissionControl", "connection", "dns", "http2", "telemetry")
 	t.reportUnread(s)
 	return specs
 }
@@ -103,11 +102,6 @@ func (t *translation) resetInherited(spec object) {
 }
 
 func (t *translation) timeouts(http *sdk.Field) object {
-	if f := http.At("maxConnectionDuration"); f.IsSet() && f.JSON() != `"0s"` {
-		t.unsupported(f, "a RoutePolicy does not limit the age of backend connections",
-			"use the Translator recipe backend-connection-age; clients.maxConnectionDuration in defaults.yaml limits only client connections")
-	}
-	t.dropUnless(http.At("maxStreamDuration"), `"0s"`)
 	request := http.At("requestTimeout").Text()
 	if !t.merges || !t.inherits("timeout", "http", "requestTimeout") {
 		request = cmp.Or(request, "15s") // Chancery's default is no timeout.
@@ -117,8 +111,6 @@ func (t *translation) timeouts(http *sdk.Field) object {
 
 func (t *translation) retry(f *sdk.Field) object {
 	const byStatus = "retriable-status-codes"
-	t.drop(f, "numAttemptsPerPriority")
-	t.drop(f.At("perRetry", "backOff"), "maxInterval")
 	conditions := texts(f.At("retryOn", "triggers"))
 	if len(conditions) == 0 {
 		conditions = []string{"connect-failure", "refused-stream", "unavailable", "cancelled", byStatus}
@@ -185,10 +177,8 @@ func (t *translation) compression() object {
 	}
 	var algorithms []string
 	for _, f := range entries {
-		t.drop(f, "minContentLength")
 		algorithm := t.oneOf(f.At("type"), "Gzip", "Brotli", "Zstd")
 		options := f.At(strings.ToLower(algorithm))
-		t.dropUnless(options, "{}")
 		// Envoy Gateway ignores a compressor without its options, such as "gzip: {}".
 		isEnabled := isDeprecatedField || options.IsSet()
 		if isEnabled && algorithm != "" {

@@ -83,6 +83,13 @@ func TestTrafficSettings(t *testing.T) {
 			want:    "{retry: {}}",
 			reports: "warning dns, warning retry.limit",
 		},
+		{
+			name:    "error page for some requests",
+			spec:    "responseOverride: [{match: {statusCodes: [{value: 500}], requestHeaders: [{name: a}]}, response: {body: {inline: a}}}]",
+			want:    "{errorPages: null}",
+			reports: "warning responseOverride[0]",
+		},
+		{name: "Backend", spec: "targetRef: {group: gateway.envoyproxy.io, kind: Backend, name: db}", reports: "warning targetRef.kind"},
 		{name: "TCPRoute", spec: "targetRef: {kind: TCPRoute, name: db}", reports: "warning targetRef.kind"},
 		{
 			name:    "override",

@@ -533,7 +533,8 @@ ownDefinitions:
   create: true
 
 # Deny the deletion of Chancery's namespace and of its own CRDs while the release is installed. Either would delete guards while
-# their routes are served. This has no effect before Kubernetes 1.30.
+# their routes are served. With envoyGateway.enabled, this covers the CRDs that the Wasm module reads too. It has no effect before
+# Kubernetes 1.30.
 deletionProtection: true
 
 # Serve Emissary's conversion webhook from Chancery's pods instead of the emissary-apiext Deployment. Only one release in a

@@ -49,6 +49,7 @@ spec:
     - HTTPRoute.gateway.networking.k8s.io
     - GRPCRoute.gateway.networking.k8s.io
     - TCPRoute.gateway.networking.k8s.io
+    - UDPRoute.gateway.networking.k8s.io
     - ReferenceGrant.gateway.networking.k8s.io
     - BackendTLSPolicy.gateway.networking.k8s.io
     - ir/Target

@@ -17,6 +17,15 @@ spec:
   - expression: {{ range $namespaces }}oldObject.metadata.name != '{{ . }}' && {{ end }}!oldObject.metadata.name.endsWith('.chancery.dev')
     reason: Forbidden
     message: kept because it holds users' objects, such as Policies and Tenants; to delete them, see "Uninstall" in docs/guides/install.md
+  {{- if (.Values.envoyGateway).enabled }}
+  {{- $kept := list }}
+  {{- range list "backends" "backendtrafficpolicies" "clienttrafficpolicies" "envoyextensionpolicies" "envoypatchpolicies" "httproutefilters" "securitypolicies" }}
+  {{- $kept = append $kept (printf "%s.gateway.envoyproxy.io" .) }}
+  {{- end }}
+  - expression: {{ printf "!(oldObject.metadata.name in %s)" (toJson $kept) | quote }}
+    reason: Forbidden
+    message: kept because Chancery applies its objects, such as SecurityPolicies; convert them, and then turn off the chart value envoyGateway.enabled
+  {{- end }}
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
