@@ -1,0 +1,253 @@
+// Package routeheap estimates how much of Envoy's heap a route takes. Envoy keeps a route's settings once for each route and each
+// virtual host, so one list in a policy can take far more memory than its text.
+package routeheap
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// The sizes in bytes, as measured on Envoy 1.40. TestEstimateOfRoutesIsNearEnvoysHeap compares them with a real Envoy.
+const (
+	// Plain is a route without conditions and settings.
+	Plain = 2600
+
+	listEntry    = 300
+	headerChange = 500
+	// A regular expression also takes regexByte for each byte of its pattern.
+	regex     = 1200
+	regexByte = 20
+	backend   = 1000
+	errorPage = 8000
+	// guard is the settings with which a route selects one feature. spelling is one spelling of an identity header.
+	guard    = 1000
+	spelling = 200
+)
+
+// maxInline is the longest list of addresses or claims that the back end repeats in each route. A restricted path counts as
+// perRestrictedPath entries.
+const (
+	maxInline         = 32
+	perRestrictedPath = 8
+)
+
+// Part is the share of one setting in a route's estimate.
+type Part struct {
+	// Setting is an ir.Source.Field, such as "cors". It is empty for a Feature.
+	Setting string
+	Feature *ir.Feature
+	Bytes   int
+}
+
+// Of returns the estimate in bytes, for one virtual host that has the route.
+func Of(r *ir.Route) (bytes int) {
+	var buffer [12]Part // It keeps the parts of most routes on the stack.
+	for _, part := range AppendParts(buffer[:0], r) {
+		bytes += part.Bytes
+	}
+	return bytes
+}
+
+// AppendParts appends the parts whose sum is the estimate. The first is the match, which includes Plain.
+func AppendParts(parts []Part, r *ir.Route) []Part {
+	add := func(setting string, bytes int) {
+		if bytes > 0 {
+			parts = append(parts, Part{Setting: setting, Bytes: bytes})
+		}
+	}
+	add("matches", Plain+ofMatch(&r.Match))
+	add("requestHeaders", ofHeaders(r.RequestHeaders))
+	add("responseHeaders", ofHeaders(r.ResponseHeaders))
+	add("cors", ofCORS(r.CORS))
+	if f := r.Forward; f != nil {
+		add("backendRefs", ofBackends(f.Clusters))
+		add("requestMirror", ofMirrors(f.Mirrors))
+		add("urlRewrite", ofRewrite(f.PrefixRewrite, f.RegexRewrite))
+		add("upgrades", ofTexts(f.Upgrades...))
+		add("loadBalancer", listEntry*len(f.Hash))
+		if f.Retry != nil {
+			add("retry", listEntry+4*len(f.Retry.StatusCodes))
+		}
+	}
+	if r.Redirect != nil {
+		add("requestRedirect", len(r.Redirect.Path)+ofRewrite(r.Redirect.PrefixRewrite, r.Redirect.RegexRewrite))
+	}
+	if r.Direct != nil {
+		add("response", 2*len(r.Direct.Body))
+	}
+	if pages, _ := r.Filters[ir.FilterCustomResponse].(*ir.ErrorResponses); pages != nil {
+		add("errorPages", ofPages(pages.Rules))
+	}
+	if limit, _ := r.Filters[ir.FilterRateLimit].(*ir.RateLimitRoute); limit != nil {
+		add("globalRateLimit", ofDescriptors(limit.Descriptors))
+	}
+	if auth, _ := r.Filters[ir.FilterExtAuthz].(*ir.ExtAuthzRoute); auth != nil {
+		add("authService.contextExtensions", ofMap(auth.Context))
+	}
+	for _, f := range r.Features {
+		if f != nil {
+			parts = append(parts, Part{Feature: f, Bytes: ofFeature(f)})
+		}
+	}
+	return parts
+}
+
+// ofTexts counts each text twice, because Envoy keeps the protobuf in addition to the objects that it builds from it.
+func ofTexts(texts ...string) (bytes int) {
+	for _, text := range texts {
+		bytes += listEntry + 2*len(text)
+	}
+	return bytes
+}
+
+func ofMap(entries map[string]string) (bytes int) {
+	for key, value := range entries {
+		bytes += ofTexts(key, value)
+	}
+	return bytes
+}
+
+func ofRegex(pattern string) int { return regex + regexByte*len(pattern) }
+
+func ofMatch(m *ir.Match) int {
+	bytes := 2 * len(m.Path)
+	if m.PathKind == ir.PathRegex {
+		bytes = ofRegex(m.Path)
+	}
+	for _, conditions := range [][]ir.ValueMatch{m.Headers, m.Query} {
+		for _, c := range conditions {
+			bytes += ofTexts(c.Value)
+			if c.Kind == ir.ValueRegex {
+				bytes += ofRegex(c.Value)
+			}
+		}
+	}
+	return bytes
+}
+
+func ofHeaders(c ir.HeaderChanges) int {
+	bytes := ofTexts(c.Remove...)
+	for _, h := range c.Add {
+		bytes += headerChange + 2*len(h.Name) + 2*len(h.Value)
+	}
+	return bytes
+}
+
+func ofCORS(c *ir.CORS) int {
+	if c == nil {
+		return 0
+	}
+	bytes := ofTexts(c.Origins...) + ofTexts(c.Methods, c.Headers, c.ExposeHeaders)
+	for _, pattern := range c.OriginRegex {
+		bytes += ofRegex(pattern)
+	}
+	return bytes
+}
+
+// ofBackends leaves out the first backend, which is part of Plain.
+func ofBackends(clusters []ir.WeightedCluster) int {
+	bytes := backend * max(0, len(clusters)-1)
+	for _, c := range clusters {
+		bytes += ofHeaders(c.RequestHeaders) + ofHeaders(c.ResponseHeaders)
+	}
+	return bytes
+}
+
+func ofMirrors(mirrors []ir.Mirror) (bytes int) {
+	for _, m := range mirrors {
+		bytes += backend + ofHeaders(m.RequestHeaders)
+	}
+	return bytes
+}
+
+func ofRewrite(prefix *string, pattern *ir.RegexRewrite) (bytes int) {
+	if prefix != nil {
+		bytes += 2 * len(*prefix)
+	}
+	if pattern != nil {
+		bytes += ofRegex(pattern.Pattern) + 2*len(pattern.Substitution)
+	}
+	return bytes
+}
+
+func ofPages(rules []ir.ErrorResponse) (bytes int) {
+	var last ir.ErrorResponse
+	for _, page := range rules {
+		bytes += listEntry
+		// The statuses of a RoutePolicy's page share one copy of its body.
+		last.Status = page.Status
+		if page.From == "" || !reflect.DeepEqual(page, last) {
+			bytes += errorPage + 2*len(page.Text) + ofMap(page.JSON)
+		}
+		last = page
+	}
+	return bytes
+}
+
+func ofDescriptors(descriptors []ir.RateLimitDescriptor) (bytes int) {
+	for _, d := range descriptors {
+		bytes += listEntry
+		for _, action := range d.Actions {
+			bytes += ofTexts(action.Value)
+		}
+	}
+	return bytes
+}
+
+// ofFeature leaves out the filters and long lists that a route configuration has once for all its routes.
+func ofFeature(f *ir.Feature) int {
+	traits := f.Traits()
+	bytes := guard + listEntry*len(f.SkipFrom)
+	for _, name := range traits.IdentityHeaders {
+		bytes += spelling * spellingsOf(name)
+	}
+	entries := perRestrictedPath*len(traits.Paths) + claimValues(f)
+	for _, list := range traits.Addresses {
+		entries += len(list.Ranges)
+	}
+	if entries <= maxInline {
+		bytes += listEntry * entries
+	}
+	switch {
+	case f.OIDC != nil:
+		bytes += ofTexts(f.OIDC.Scopes...)
+	case f.Custom != nil:
+		bytes += 2 * (len(f.Custom.Config) + len(f.Custom.RouteConfig))
+	}
+	return bytes
+}
+
+// spellingsOf returns the number of mixes of "-" and "_" that the back end removes for a header.
+func spellingsOf(name string) int {
+	separators := strings.Count(name, "-") + strings.Count(name, "_")
+	if separators > 4 {
+		return 2
+	}
+	return 1 << separators
+}
+
+// claimValues returns the number of values with which the feature compares claims.
+func claimValues(f *ir.Feature) (count int) {
+	var providers []ir.JWTProvider
+	switch {
+	case f.JWT != nil:
+		providers = f.JWT.Providers
+	case f.OIDC != nil:
+		providers = f.OIDC.Tokens().Providers
+	case f.Authorization != nil:
+		for _, rule := range slices.Concat(f.Authorization.Allow, f.Authorization.Deny) {
+			for _, claim := range rule.Claims {
+				count += len(claim.Values) + len(claim.Suffixes)
+			}
+		}
+	}
+	for _, p := range providers {
+		for _, claim := range p.RequiredClaims {
+			count += max(1, len(claim.Values))
+		}
+	}
+	return count
+}
