@@ -10,7 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/routeheap"
 )
 
-// unweighed has the lists that Envoy does not keep for each route. A key is the end of a list's path.
+// unweighed has the lists that Envoy does not keep for each route. A key is a part of a list's path.
 var unweighed = map[string]string{
 	".Origins[]Ref":            "Envoy does not receive them",
 	".Trusts[]Ref":             "Envoy does not receive them",
@@ -22,6 +22,7 @@ var unweighed = map[string]string{
 	".Addresses[]AddressRange": "they are part of a rule, which is in a slot or has its claims weighed",
 	".Services[]Service":       "they only name clusters",
 	"Attributes[]string":       "a cookie has only a few",
+	".Discovery.URLs":          "a discovery document has only a few",
 	".Encodings[]string":       "there are only three",
 }
 
@@ -61,8 +62,8 @@ func visitLists(t reflect.Type, path string, fields []int, visit func(path strin
 		if t.Kind() == reflect.Slice {
 			path += "[]" + t.Elem().Name()
 		}
-		for end := range unweighed {
-			if strings.Contains(path, end) {
+		for part := range unweighed {
+			if strings.Contains(path, part) {
 				return
 			}
 		}
