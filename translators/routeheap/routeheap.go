@@ -13,18 +13,20 @@ import (
 // The sizes in bytes, as measured on Envoy 1.40. TestEstimateOfRoutesIsNearEnvoysHeap compares them with a real Envoy.
 const (
 	// Plain is a route without conditions and settings.
-	Plain = 2600
+	Plain = 2400
 
-	listEntry    = 300
-	headerChange = 500
+	listEntry    = 100
+	headerChange = 300
 	// A regular expression also takes regexByte for each byte of its pattern.
 	regex     = 1200
 	regexByte = 20
 	backend   = 1000
-	errorPage = 8000
-	// guard is the settings with which a route selects one feature. spelling is one spelling of an identity header.
-	guard    = 1000
-	spelling = 200
+	errorPage = 9000
+	// guard is the settings with which a route selects one feature, and condition one comparison in those or in a match.
+	guard     = 1500
+	condition = 300
+	// spelling is one spelling of an identity header.
+	spelling = 120
 )
 
 // maxInline is the longest list of addresses or claims that the back end repeats in each route. A restricted path counts as
@@ -34,9 +36,12 @@ const (
 	perRestrictedPath = 8
 )
 
+// Matches is the Setting of a route's first Part.
+const Matches = "matches"
+
 // Part is the share of one setting in a route's estimate.
 type Part struct {
-	// Setting is an ir.Source.Field, such as "cors". It is empty for a Feature.
+	// Setting is an ir.Source.Field, such as "cors" or "requestHeaders.set.x-team". It is empty for a Feature.
 	Setting string
 	Feature *ir.Feature
 	Bytes   int
@@ -58,14 +63,23 @@ func AppendParts(parts []Part, r *ir.Route) []Part {
 			parts = append(parts, Part{Setting: setting, Bytes: bytes})
 		}
 	}
-	add("matches", Plain+ofMatch(&r.Match))
-	add("requestHeaders", ofHeaders(r.RequestHeaders))
-	add("responseHeaders", ofHeaders(r.ResponseHeaders))
+	addHeaders := func(setting string, c ir.HeaderChanges) {
+		for i, field := range c.Fields(setting) {
+			if i < len(c.Add) {
+				add(field, ofHeader(c.Add[i]))
+			} else {
+				add(field, ofTexts(c.Remove[i-len(c.Add)]))
+			}
+		}
+	}
+	add(Matches, Plain+ofMatch(&r.Match))
+	addHeaders("requestHeaders", r.RequestHeaders)
+	addHeaders("responseHeaders", r.ResponseHeaders)
 	add("cors", ofCORS(r.CORS))
 	if f := r.Forward; f != nil {
 		add("backendRefs", ofBackends(f.Clusters))
 		add("requestMirror", ofMirrors(f.Mirrors))
-		add("urlRewrite", ofRewrite(f.PrefixRewrite, f.RegexRewrite))
+		add("rewrite", ofRewrite(f.PrefixRewrite, f.RegexRewrite))
 		add("upgrades", ofTexts(f.Upgrades...))
 		add("loadBalancer", listEntry*len(f.Hash))
 		if f.Retry != nil {
@@ -73,7 +87,7 @@ func AppendParts(parts []Part, r *ir.Route) []Part {
 		}
 	}
 	if r.Redirect != nil {
-		add("requestRedirect", len(r.Redirect.Path)+ofRewrite(r.Redirect.PrefixRewrite, r.Redirect.RegexRewrite))
+		add("requestRedirect.path", len(r.Redirect.Path)+ofRewrite(r.Redirect.PrefixRewrite, r.Redirect.RegexRewrite))
 	}
 	if r.Direct != nil {
 		add("response", 2*len(r.Direct.Body))
@@ -82,7 +96,9 @@ func AppendParts(parts []Part, r *ir.Route) []Part {
 		add("errorPages", ofPages(pages.Rules))
 	}
 	if limit, _ := r.Filters[ir.FilterRateLimit].(*ir.RateLimitRoute); limit != nil {
-		add("globalRateLimit", ofDescriptors(limit.Descriptors))
+		for i, d := range limit.Descriptors {
+			add(ir.DescriptorField(i), ofDescriptor(d))
+		}
 	}
 	if auth, _ := r.Filters[ir.FilterExtAuthz].(*ir.ExtAuthzRoute); auth != nil {
 		add("authService.contextExtensions", ofMap(auth.Context))
@@ -119,7 +135,7 @@ func ofMatch(m *ir.Match) int {
 	}
 	for _, conditions := range [][]ir.ValueMatch{m.Headers, m.Query} {
 		for _, c := range conditions {
-			bytes += ofTexts(c.Value)
+			bytes += condition + ofTexts(c.Value)
 			if c.Kind == ir.ValueRegex {
 				bytes += ofRegex(c.Value)
 			}
@@ -128,10 +144,12 @@ func ofMatch(m *ir.Match) int {
 	return bytes
 }
 
+func ofHeader(h ir.HeaderValue) int { return headerChange + 2*len(h.Name) + 2*len(h.Value) }
+
 func ofHeaders(c ir.HeaderChanges) int {
 	bytes := ofTexts(c.Remove...)
 	for _, h := range c.Add {
-		bytes += headerChange + 2*len(h.Name) + 2*len(h.Value)
+		bytes += ofHeader(h)
 	}
 	return bytes
 }
@@ -187,12 +205,10 @@ func ofPages(rules []ir.ErrorResponse) (bytes int) {
 	return bytes
 }
 
-func ofDescriptors(descriptors []ir.RateLimitDescriptor) (bytes int) {
-	for _, d := range descriptors {
-		bytes += listEntry
-		for _, action := range d.Actions {
-			bytes += ofTexts(action.Value)
-		}
+func ofDescriptor(d ir.RateLimitDescriptor) int {
+	bytes := listEntry
+	for _, action := range d.Actions {
+		bytes += ofTexts(action.Value)
 	}
 	return bytes
 }
@@ -200,7 +216,10 @@ func ofDescriptors(descriptors []ir.RateLimitDescriptor) (bytes int) {
 // ofFeature leaves out the filters and long lists that a route configuration has once for all its routes.
 func ofFeature(f *ir.Feature) int {
 	traits := f.Traits()
-	bytes := guard + listEntry*len(f.SkipFrom)
+	bytes := condition * len(f.SkipFrom)
+	if f.ReservedHeaders == nil { // All removals of a route are in one setting.
+		bytes += guard
+	}
 	for _, name := range traits.IdentityHeaders {
 		bytes += spelling * spellingsOf(name)
 	}
@@ -209,7 +228,7 @@ func ofFeature(f *ir.Feature) int {
 		entries += len(list.Ranges)
 	}
 	if entries <= maxInline {
-		bytes += listEntry * entries
+		bytes += condition * entries
 	}
 	switch {
 	case f.OIDC != nil:
