@@ -60,6 +60,10 @@ func pipeline() []pass {
 		{"separate-sessions", (*Compiler).separateSessions, emitTime},
 		{"reserve-identities", (*Compiler).reserveIdentities, emitTime},
 
+		// The routes now have their copies and removals, and no pass has closed them or encoded them yet. Other rules keep the guards
+		// and removals that they have got from a route that this pass closes.
+		{"limit-heap", (*Compiler).limitHeap, emitTime},
+
 		// A closed route has no guards left to pass on, so these follow guard-overlaps. Their order among themselves only
 		// decides which diagnostics a route gets if several of them would close it.
 		{"close-unguarded", (*Compiler).closeUnguarded, emitTime},

@@ -6,6 +6,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/envoy"
 	"github.com/chancery-gateway/chancery/translators/internal/pass/attach"
 	"github.com/chancery-gateway/chancery/translators/internal/pass/discovery"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/heaplimit"
 	"github.com/chancery-gateway/chancery/translators/internal/pass/linker"
 	"github.com/chancery-gateway/chancery/translators/internal/targets"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -49,6 +50,11 @@ type bypassCloser interface {
 	DropWrittenQueries(*ir.Program) *ir.Program
 	CheckSharedHosts(*snapshot.Snapshot, *ir.Program) []snapshot.Diagnostic
 	RejectAmbiguous(*ir.Program) (*ir.Program, []snapshot.Diagnostic)
+}
+
+// heapLimiter is a *heaplimit.Stage.
+type heapLimiter interface {
+	Apply(*tenancy.Grants, *ir.Program) heaplimit.Result
 }
 
 // httpsRedirector is an *https.Stage.

@@ -158,6 +158,12 @@ func (c *Compiler) confineProgram(x *compilation) {
 	}
 }
 
+func (c *Compiler) limitHeap(x *compilation) {
+	r := c.heapLimit.Apply(c.tenancy.Grants(), x.Program)
+	x.update(r.Program, r.Diagnostics)
+	x.Intermediate.RouteHeap = r.Heap
+}
+
 func (c *Compiler) findIgnoredGuards(x *compilation) {
 	x.update(c.annotations.Guards(c.tenancy.Grants(), x.Program))
 	if c.tenancy != nil {

@@ -158,6 +158,9 @@ func (w *World) checkTenant(t *Tenant) {
 	if size := t.Spec.MaxBufferedBytes; size != nil && *size < 1 {
 		w.fail(t.Object, codeValue, "spec.maxBufferedBytes", "the limit would allow no request body", "use 1 or more, such as 1048576")
 	}
+	if size := t.Spec.MaxRouteHeapMiB; size != nil && *size < 1 {
+		w.fail(t.Object, codeValue, "spec.maxRouteHeapMiB", "the limit is not positive", "use 1 or more, or remove the field")
+	}
 	for _, k := range slices.Sorted(maps.Keys(t.Spec.Limits)) {
 		if t.Spec.Limits[k] < 0 {
 			w.fail(t.Object, codeValue, "spec.limits."+k, "the limit is negative", "use 0 or more")

@@ -75,6 +75,7 @@ var descriptions = map[string]map[string]string{
 		"limits":                      "Maximum number of objects by kind, such as {Mapping: 100}.",
 		"maxRouteSize":                "Maximum of one route object's hosts times matches, including aliases. By default, there is no limit.",
 		"maxBufferedBytes":            "Lowers retry.maxBodyBytes, and the body limit of a route that buffers. By default, there is no limit.",
+		"maxRouteHeapMiB":             "MiB of Envoy's heap that the tenant's routes may need, in addition to 16 kB for each match. The default is 96.",
 		"maxPolicies":                 "Maximum number of the tenant's own policies. The default is 20.",
 	},
 	"RoutePolicy": {

@@ -210,7 +210,7 @@ func (t *Tenancy) checkLimits(one *Tenant) {
 	}
 	for _, kind := range slices.Sorted(maps.Keys(one.Spec.Limits)) {
 		help := kinds.DidYouMean(kind, known)
-		if kind == "maxRouteSize" || kind == "maxBufferedBytes" {
+		if kind == "maxRouteSize" || kind == "maxBufferedBytes" || kind == "maxRouteHeapMiB" {
 			help = "move it out of limits, to spec." + kind
 		}
 		if help != "" && !slices.Contains(known, kind) {
@@ -231,7 +231,7 @@ func (t *Tenancy) Grants(mode tenancy.Mode, platformNamespaces []string) *tenanc
 			Except:           s.Exceptions(),
 			HasRejectedHosts: len(hosts)+len(s.Paths) < one.writtenHosts,
 			Paths:            s.Paths, Ports: s.Ports, Secrets: filter(s.Secrets, objectGrant.MatchString), Backends: filter(s.Backends, validBackend), Limits: s.Limits,
-			MaxRouteSize: s.MaxRouteSize, MaxBufferedBytes: s.MaxBufferedBytes,
+			MaxRouteSize: s.MaxRouteSize, MaxBufferedBytes: s.MaxBufferedBytes, MaxRouteHeapMiB: s.MaxRouteHeapMiB,
 			Gateways: filter(s.Gateways, objectGrant.MatchString), Infrastructure: s.Infrastructure}) // an invalid entry matches no valid key
 		reserved := one.reserved
 		excepted := scopeSet(reserved.Except)

@@ -221,6 +221,8 @@ type TenantSpec struct {
 	MaxRouteSize *int `json:"maxRouteSize,omitzero"`
 	// MaxBufferedBytes limits retry.maxBodyBytes, and the body limit of a route that buffers. There is no default.
 	MaxBufferedBytes *int64 `json:"maxBufferedBytes,omitzero"`
+	// MaxRouteHeapMiB limits the estimated part of Envoy's heap that the tenant's routes need; 96 when absent.
+	MaxRouteHeapMiB *int `json:"maxRouteHeapMiB,omitzero"`
 	// MaxPolicies is how many policies of its own the tenant may have; 20 when absent.
 	MaxPolicies *int `json:"maxPolicies,omitzero"`
 }

@@ -55,6 +55,7 @@ func TestInvalidFieldIsReported(t *testing.T) {
 			"field of an item": {tenant + "paths: [{host: a, prefix: /a, port: 1}]", "spec.paths[0].port: Tenant has no field spec.paths[0].port"},
 			"too many hosts":   {tenant + "hosts: [" + strings.Repeat("a,", maxHosts+1) + "]", "spec.hosts: 5001 host names"},
 			"buffer size":      {tenant + "maxBufferedBytes: 0", "spec.maxBufferedBytes: the limit would allow no request body"},
+			"route heap":       {tenant + "maxRouteHeapMiB: 0", "spec.maxRouteHeapMiB: the limit is not positive"},
 			"route size":       {tenant + "maxRouteSize: 0", "spec.maxRouteSize: the limit would allow no route"},
 			"negative limit":   {tenant + "limits: {Host: -1}", "spec.limits.Host: the limit is negative"},
 			"namespace":        {"owner: o, namespaces: [A]", `spec.namespaces[0]: "A" is not a valid namespace name, so it matches no namespace`},

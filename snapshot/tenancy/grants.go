@@ -80,6 +80,8 @@ type Tenant struct {
 	MaxRouteSize *int
 	// MaxBufferedBytes, if set and positive, limits the request body that a route's buffer or retries hold in Envoy's memory.
 	MaxBufferedBytes *int64
+	// MaxRouteHeapMiB limits the part of Envoy's heap that the tenant's routes need. RouteHeapMiB applies its default.
+	MaxRouteHeapMiB *int
 }
 
 // String names the tenant in a message.

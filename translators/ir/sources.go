@@ -87,6 +87,19 @@ func (s *Sources) Own(field string) (Source, bool) {
 	return Source{}, false
 }
 
+// ByField returns the latest record of each Source.Field, including those without an object.
+func (s *Sources) ByField() map[string]Source {
+	latest := map[string]Source{}
+	for ; s != nil; s = s.earlier {
+		for _, record := range slices.Backward(s.records) {
+			if _, isKnown := latest[record.Field]; !isKnown {
+				latest[record.Field] = record
+			}
+		}
+	}
+	return latest
+}
+
 // DescriptorField returns the Source.Field of a descriptor of a route's RateLimitRoute. Only those of RoutePolicies have a record.
 func DescriptorField(i int) string { return "globalRateLimit.descriptors[" + strconv.Itoa(i) + "]" }
 

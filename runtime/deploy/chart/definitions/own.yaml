@@ -479,6 +479,9 @@ spec:
                 maxPolicies:
                   description: Maximum number of the tenant's own policies. The default is 20.
                   type: integer
+                maxRouteHeapMiB:
+                  description: MiB of Envoy's heap that the tenant's routes may need, in addition to 16 kB for each match. The default is 96.
+                  type: integer
                 maxRouteSize:
                   description: Maximum of one route object's hosts times matches, including aliases. By default, there is no limit.
                   type: integer

@@ -103,7 +103,7 @@ func Build(s *snapshot.Snapshot, grants *tenancy.Grants, writer Installation, pl
 		r := Report{Installation: writer, Tenant: t.Name, Usage: usage[t], Grants: policy.TenantSpec{
 			Owner: written.Owner, MaxPolicies: written.MaxPolicies, Namespaces: t.Namespaces, Hosts: t.Hosts, Paths: t.Paths, Ports: t.Ports,
 			Secrets: t.Secrets, Backends: t.Backends, Gateways: t.Gateways, Infrastructure: t.Infrastructure, Limits: t.Limits,
-			MaxRouteSize: t.MaxRouteSize, MaxBufferedBytes: t.MaxBufferedBytes,
+			MaxRouteSize: t.MaxRouteSize, MaxBufferedBytes: t.MaxBufferedBytes, MaxRouteHeapMiB: t.MaxRouteHeapMiB,
 		}}
 		for _, e := range t.Except {
 			r.Grants.Except = append(r.Grants.Except, e.String())

@@ -85,6 +85,7 @@ var wordBoundary = regexp.MustCompile(`([a-z])([A-Z])|_`)
 
 // caseFor returns routepolicy-ip-allow for ipAllow, and library-tls-floor for tls_floor.
 func caseFor(group, name string) goldenCase {
+	name = strings.ReplaceAll(name, "MiB", "Mib") // The unit is one word.
 	return goldenCase(group + "-" + strings.ToLower(wordBoundary.ReplaceAllString(name, "$1-$2")))
 }
 

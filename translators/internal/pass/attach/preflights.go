@@ -28,7 +28,7 @@ func (s *Stage) AnswerPreflights(objects *snapshot.Snapshot, p *ir.Program) *ir.
 	}
 	shared := map[routecache.List][]*ir.Route{}
 	out := s.preflights.Routes(p, func(t *ir.RouteTable[struct{}]) {
-		if !t.Changed || !slices.ContainsFunc(t.Routes, missesPreflight) {
+		if !t.Changed || !slices.ContainsFunc(t.Routes, MissesPreflight) {
 			return
 		}
 		key := routecache.ListOf(t.Routes)
@@ -52,7 +52,7 @@ func (s *Stage) withPreflights(routes []*ir.Route) (out []*ir.Route) {
 	}
 	following, yielding := map[int][]*ir.Route{}, map[int][]*ir.Route{}
 	for i, r := range routes {
-		if missesPreflight(r) {
+		if MissesPreflight(r) {
 			if s.preflightRoutes.Entries[r] == nil {
 				s.preflightRoutes.Entries[r] = preflightRoute(r)
 			}
@@ -90,8 +90,9 @@ func lastCORSRival(routes []*ir.Route, i int) int {
 	return i
 }
 
-// missesPreflight is false for the default policy of the Module resource, which leaves some preflight requests to the backend.
-func missesPreflight(r *ir.Route) bool {
+// MissesPreflight reports whether AnswerPreflights adds a route for a rule. It is false for the default policy of the Module resource,
+// which leaves some preflight requests to the backend.
+func MissesPreflight(r *ir.Route) bool {
 	if r.CORS == nil || !r.CORS.KeepPreflights || cmp.Or(r.Origins...).Kind != "HTTPRoute" {
 		return false
 	}

@@ -50,26 +50,32 @@ type copySet struct {
 	made   []*heirRoutes
 }
 
-// copiesOf returns the copies for the rules of a virtual host.
-func (p *overlapPass) copiesOf(all []*rule) *copySet {
-	room := map[string]int{}
+// copyInputs returns the rules of a virtual host on which its copies depend, the room of each namespace, and a key for both.
+func copyInputs(all []*rule) (rules []*rule, room map[string]int, _ string) {
+	room = map[string]int{}
 	for _, r := range all {
 		room[r.namespace()] = cmp.Or(room[r.namespace()], spareCopies) + copiesPerRoute
 	}
-	rules := relevantRules(all)
+	rules = relevantRules(all)
 	var key []byte
 	for _, r := range rules {
 		key = binary.AppendUvarint(key, uint64(r.id))
 		key = binary.AppendUvarint(key, uint64(room[r.namespace()]))
 	}
-	if set := cmp.Or(p.sets[string(key)], p.overlaps.sets[string(key)]); set != nil {
+	return rules, room, string(key)
+}
+
+// copiesOf returns the copies for the rules of a virtual host.
+func (p *overlapPass) copiesOf(all []*rule) *copySet {
+	rules, room, key := copyInputs(all)
+	if set := cmp.Or(p.sets[key], p.overlaps.sets[key]); set != nil {
 		return set
 	}
-	set := &copySet{key: string(key), routes: map[*rule][]*ir.Route{}}
+	set := &copySet{key: key, routes: map[*rule][]*ir.Route{}}
 	t := &overlapTable{overlapPass: p, rules: rules}
 	index := newOverlapIndex(rules)
 	for i, heir := range rules {
-		if heir.inheritsInPart() {
+		if heir.inheritsInPart() && !p.overlaps.unbuilt[heir.Origins[0]] {
 			set.routes[heir] = t.withCopies(i, index, room)
 		}
 	}

@@ -2,6 +2,7 @@ package bypass
 
 import (
 	"cmp"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -28,10 +29,11 @@ type overlapCache struct {
 	// lastID numbers the rules.
 	lastID uint32
 
-	// tables and sets are valid for one set of grants.
-	grants *tenancy.Grants
-	tables ir.Rewriter[overlapResult]
-	sets   map[string]*copySet
+	// tables and sets are valid for one set of grants, and one result of unbuiltObjects.
+	grants  *tenancy.Grants
+	unbuilt map[ir.Origin]bool
+	tables  ir.Rewriter[overlapResult]
+	sets    map[string]*copySet
 }
 
 // overlapResult is the result for one list of routes. made has the header rules, and set is nil without guards.
@@ -82,20 +84,22 @@ func (s *Stage) GuardOverlaps(objects *snapshot.Snapshot, program *ir.Program) (
 	if limit := program.Bootstrap.RegexLimit(); limit != c.limit {
 		*c = overlapCache{limit: limit, rules: routecache.New[*rule](), made: map[inheritance]*heirRoutes{}}
 	}
-	if s.policies.Grants != c.grants {
+	p := &overlapPass{Stage: s, guards: s.policies.Rules(objects, program), destinations: s.policies.Destinations(program),
+		sets: map[string]*copySet{}, chunks: map[pathsKey][][]ir.ValueMatch{}}
+	unbuilt := p.unbuiltObjects(program)
+	if s.policies.Grants != c.grants || !maps.Equal(unbuilt, c.unbuilt) {
 		c.grants = s.policies.Grants
+		c.unbuilt = unbuilt
 		c.tables = ir.Rewriter[overlapResult]{}
 		c.sets = nil
 	}
-	p := &overlapPass{Stage: s, guards: s.policies.Rules(objects, program), destinations: s.policies.Destinations(program),
-		sets: map[string]*copySet{}, chunks: map[pathsKey][][]ir.ValueMatch{}}
 	var used []*heirRoutes
 	var notes []ruleNote
 	var diagnostics []snapshot.Diagnostic
 	liveSets := map[string]*copySet{}
 	shared := map[routecache.List]overlapResult{}
 	out := c.tables.Routes(program, func(t *ir.RouteTable[overlapResult]) {
-		if t.Changed && slices.ContainsFunc(t.Routes, mayHaveGuards) && slices.ContainsFunc(t.Routes, mayInherit) {
+		if t.Changed && mayNeedCopies(t.Routes) {
 			key := routecache.ListOf(t.Routes)
 			if _, ok := shared[key]; !ok {
 				shared[key] = p.guard(t.Host)
@@ -135,6 +139,10 @@ func (c *overlapCache) evict(used []*heirRoutes) {
 	c.live = len(c.made)
 }
 
+func mayNeedCopies(routes []*ir.Route) bool {
+	return slices.ContainsFunc(routes, mayHaveGuards) && slices.ContainsFunc(routes, mayInherit)
+}
+
 func mayHaveGuards(r *ir.Route) bool {
 	r = cmp.Or(r.Withheld, r)
 	return len(r.Policies) > 0 || len(r.Features) > 0 || r.Blocking() == ir.FailedClosed
@@ -168,7 +176,7 @@ type overlapTable struct {
 	made []*heirRoutes
 }
 
-func (p *overlapPass) guard(host *ir.VirtualHost) overlapResult {
+func (p *overlapPass) tableOf(host *ir.VirtualHost) *overlapTable {
 	t := &overlapTable{overlapPass: p, rules: make([]*rule, len(host.Routes))}
 	for i, r := range host.Routes {
 		if p.overlaps.rules.Entries[r] == nil {
@@ -176,6 +184,11 @@ func (p *overlapPass) guard(host *ir.VirtualHost) overlapResult {
 		}
 		t.rules[i] = p.overlaps.rules.Entries[r]
 	}
+	return t
+}
+
+func (p *overlapPass) guard(host *ir.VirtualHost) overlapResult {
+	t := p.tableOf(host)
 	result := overlapResult{routes: host.Routes}
 	if !slices.ContainsFunc(t.rules, func(r *rule) bool { return len(r.Guards) > 0 }) {
 		return result

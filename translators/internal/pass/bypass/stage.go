@@ -9,12 +9,16 @@ package bypass
 
 import (
 	"github.com/chancery-gateway/chancery/translators/internal/pass/attach"
+	"github.com/chancery-gateway/chancery/translators/internal/pass/heaplimit"
 	"github.com/chancery-gateway/chancery/translators/internal/routecache"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // Stage caches the results of the passes. It is not safe for concurrent use.
 type Stage struct {
+	// Limit may be nil. Otherwise its Apply must follow each GuardOverlaps, to close the rules that have got no copies.
+	Limit *heaplimit.Stage
+
 	policies *attach.Stage
 	chains   routecache.Chains
 
