@@ -22,6 +22,7 @@ type Rules struct {
 	mutates                    bool
 	tenantsWithPolicies        sets.Set[string]
 	grants                     *tenancy.Grants
+	routeHeap                  map[string]tenancy.RouteHeap
 }
 
 // RulesOf returns the rules of a compile. Call it before the compiler's next one.
@@ -34,7 +35,7 @@ func RulesOf(result *translators.Result) *Rules {
 	if !isKnown || !keepsToOwnHosts(compiler.Extender()) {
 		return &Rules{tiesAll: true}
 	}
-	r := &Rules{grants: result.Intermediate.Grants, tenantsWithPolicies: sets.New[string]()}
+	r := &Rules{grants: result.Intermediate.Grants, routeHeap: result.Intermediate.RouteHeap, tenantsWithPolicies: sets.New[string]()}
 	for _, p := range admitter.Policies() {
 		r.addPolicy(p)
 	}

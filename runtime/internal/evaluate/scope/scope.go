@@ -216,7 +216,7 @@ func (s *Scope) Includes(other *Scope) bool {
 // Suffices reports whether the result of the edit in this scope holds for the whole snapshot. rules are those of the result, and
 // added are its new diagnostics about other objects.
 func (s *Scope) Suffices(r *translators.Result, rules *Rules, added []snapshot.Diagnostic) bool {
-	if slices.ContainsFunc(added, s.dependsOnOutside) {
+	if slices.ContainsFunc(added, s.dependsOnOutside) || s.mayExceedHeap(r, rules) {
 		return false
 	}
 	if !rules.mutates {

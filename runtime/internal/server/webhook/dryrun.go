@@ -74,6 +74,8 @@ type Outcome struct {
 	Own, Others []snapshot.Diagnostic
 	// Caused are the violations of other objects that reject the edit.
 	Caused []snapshot.Diagnostic
+	// RaisedExcess is set if the edit takes its tenant's routes further above their limit for Envoy's heap.
+	RaisedExcess *snapshot.Diagnostic
 	// Unconfirmed are the errors that reject the edit unless the platform confirms it.
 	Unconfirmed []snapshot.Diagnostic
 	// KeepsGuards means that no served route would lose a guard. It is set only with Edit.CompareGuards.

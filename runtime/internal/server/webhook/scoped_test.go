@@ -247,6 +247,11 @@ mutate contains {"op": "set", "path": "spec.rules.0.host", "value": "a.test"} if
 	}
 	nginx := wasmtest.Example(t, "../../ingressnginx", "1.0.0")
 	const secondPath = "{path: /2, pathType: Prefix, backend: {service: {name: a, port: {number: 80}}}}, "
+	origins := "cors: {allowOrigins: ["
+	for i := range 400 {
+		origins += fmt.Sprintf("'https://*.customer%d.example.net', ", i)
+	}
+	origins += "]}"
 	const prefix = "nginx.ingress.kubernetes.io/"
 	for name, c := range map[string]struct {
 		stored  steps
@@ -306,6 +311,8 @@ deny contains "claimed" if { input.origin.name == "b"; data.chancery.index.host_
 			edit: deleted + selected("a"), isWhole: true},
 		"other gateway's policy": {stored: steps{"{apiVersion: gateway.envoyproxy.io/v1alpha1, kind: SecurityPolicy, metadata: {name: s, namespace: app}, " +
 			"spec: {targetSelectors: [{kind: HTTPRoute}], basicAuth: {}}}"}, edit: a, isWhole: true},
+		"heap of a tenant": {stored: steps{tenant("maxRouteHeapMiB: 1"), a, b, guardOf("Ingress", "b", origins)},
+			edit: guardOf("Ingress", "a", origins), want: "CH-TENANT-020", isWhole: true},
 		"phase lower": {edit: a, isWhole: true, module: inPhase(abi.Lower)},
 		"phase ir":    {edit: a, isWhole: true, module: inPhase(abi.IR)},
 		"phase xds":   {edit: a, isWhole: true, module: inPhase(abi.XDS)},

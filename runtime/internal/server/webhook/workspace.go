@@ -90,7 +90,7 @@ func (w *workspace) diagnose(ctx context.Context, live *snapshot.Snapshot, e Edi
 	if err != nil {
 		return nil, nil, err
 	}
-	out := &Outcome{Caused: caused, Unevaluated: unevaluated[about]}
+	out := &Outcome{Caused: caused, Unevaluated: unevaluated[about], RaisedExcess: raisedExcess(e, w.base, r)}
 	out.KeepsGuards = e.CompareGuards && keepsGuards(w.base, r, put)
 	if len(put) > 0 {
 		out.Own = evictions(w.base, r, put[0])
@@ -108,6 +108,9 @@ func (w *workspace) diagnose(ctx context.Context, live *snapshot.Snapshot, e Edi
 			// object may have other users that work.
 			if problem.IsLookedUpField(d.Code) && w.baseDiagnostics[problem.FieldKeyOf(&d)] {
 				d.Severity = max(d.Severity, snapshot.Warning)
+			}
+			if d.Code == tenancy.CodeRouteHeap { // RaisedExcess decides, so that a team can shrink a closed object step by step.
+				d.Severity = snapshot.Warning
 			}
 			out.Own = append(out.Own, e.tolerate(d, w.baseViolations))
 		case !w.baseDiagnostics[problem.FieldKeyOf(&d)]:

@@ -1,0 +1,94 @@
+package admission
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/server/brake"
+	"github.com/chancery-gateway/chancery/snapshot"
+)
+
+func heapTenant(mib int) string {
+	return fmt.Sprintf(`{apiVersion: chancery.dev/v1alpha1, kind: Tenant, metadata: {name: shop},
+		spec: {owner: o, namespaces: [shop], hosts: [shop.test, b.test], maxRouteHeapMiB: %d}}`, mib)
+}
+
+// originsPolicy gives the route "big" wildcard origins. With 16 paths, 20 of them fit into 1 MiB, and 50 do not.
+func originsPolicy(origins int, more string) string {
+	cors := "cors: {allowOrigins: [" + numbered(origins, "'https://*.customer%d.example.net'") + "]}"
+	return strings.NewReplacer("basicAuth: {secretRef: {name: users}}", cors+more, "name: big, namespace", "name: origins, namespace").
+		Replace(httpRoutes.guard("big"))
+}
+
+const selectingService = `{apiVersion: v1, kind: Service, metadata: {name: web, namespace: shop}, spec: {selector: {a: b}, ports: [{port: 80}]}}`
+
+func TestWebhookRejectsEditsThatRaiseTheExcessOfHeap(t *testing.T) {
+	t.Parallel()
+	const guard = ", ipAllow: [10.0.0.0/8]"
+	const reason = "HTTPRoute/shop/big would respond with 503, and needs the most for spec.cors of RoutePolicy/shop/origins"
+	big, home := httpRoutes.largeRoute(16), httpRoutes.route("name: home, namespace: shop", "/")
+	light, heavy := originsPolicy(20, ""), originsPolicy(100, "")
+	for name, c := range map[string]struct {
+		stored     []string
+		edit, old  string
+		isAdmitted bool
+		text       string
+	}{
+		"within the limit":         {stored: []string{big}, edit: light, isAdmitted: true},
+		"new policy":               {stored: []string{big}, edit: heavy, text: reason},
+		"longer list":              {stored: []string{big, light}, edit: heavy, old: light, text: reason},
+		"new route":                {stored: []string{heavy}, edit: big, text: reason},
+		"same object stays closed": {stored: []string{big, heavy}, edit: originsPolicy(101, ""), old: heavy, text: reason},
+		"shorter list":             {stored: []string{big, heavy}, edit: originsPolicy(80, ""), old: heavy, isAdmitted: true, text: "CH-TENANT-020"},
+		"fewer heavy paths":        {stored: []string{big, heavy}, edit: httpRoutes.largeRoute(15), old: big, isAdmitted: true, text: "CH-TENANT-020"},
+		"light route":              {stored: []string{big, heavy}, edit: httpRoutes.route("name: new, namespace: shop", "/new"), isAdmitted: true},
+		"new guard":                {stored: []string{big}, edit: originsPolicy(100, guard), isAdmitted: true, text: reason},
+		"added guard":              {stored: []string{big, light}, edit: originsPolicy(100, guard), old: light, isAdmitted: true, text: reason},
+		"list beside a guard":      {stored: []string{big, originsPolicy(20, guard)}, edit: originsPolicy(100, guard), old: originsPolicy(20, guard), text: reason},
+		"lost allowance": {stored: []string{big, heavy, strings.Replace(httpRoutes.largeRoute(9), "name: big", "name: light", 1)},
+			edit: strings.Replace(httpRoutes.largeRoute(2), "name: big", "name: light", 1),
+			old:  strings.Replace(httpRoutes.largeRoute(9), "name: big", "name: light", 1), text: reason},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			cluster := newCluster(t, append(c.stored, heapTenant(1), selectingService, home)...)
+			cluster.expect(c.edit, c.old, c.isAdmitted, c.text)
+		})
+	}
+}
+
+func TestBrakeCoversALowerHeapLimit(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, heapTenant(8), selectingService, httpRoutes.largeRoute(16), originsPolicy(100, ""))
+	c.reviewer.config().Settings.MaxWithdrawnPercent = new(10)
+	c.reviewer.Brake = brake.New(c.reviewer.config)
+	c.expect(heapTenant(4), heapTenant(8), true, "")
+	c.expect(heapTenant(1), heapTenant(8), false, "CH-RUN-030")
+}
+
+func TestRejectedEditAboveTheHeapLimitKeepsItsPreviousVersion(t *testing.T) {
+	t.Parallel()
+	home := httpRoutes.route("name: home, namespace: shop", "/")
+	c := newCluster(t, heapTenant(1), selectingService, home, httpRoutes.largeRoute(4), originsPolicy(100, ""))
+	c.serves(httpRoutes.port, "/p0", "big")
+	c.store(strings.Replace(httpRoutes.largeRoute(16), "{path: {value: /p15}}", "{path: {type: RegularExpression, value: '/('}}", 1))
+	c.serves(httpRoutes.port, "/p0", "big")
+
+	t.Log("A valid version above the limit is closed.")
+	c.store(httpRoutes.largeRoute(16))
+	c.serves(httpRoutes.port, "/p0", "503")
+	c.serves(httpRoutes.port, "/other", "home")
+}
+
+func TestDeletingARouteAboveTheHeapLimitLosesItsGuardsTarget(t *testing.T) {
+	t.Parallel()
+	big := httpRoutes.largeRoute(16)
+	c := newCluster(t, heapTenant(1), selectingService, httpRoutes.route("name: home, namespace: shop", "/"), big,
+		originsPolicy(100, ", ipAllow: [10.0.0.0/8]"))
+	c.serves(httpRoutes.port, "/p0", "503")
+	route, _ := decodeRequest(c.json(big))
+	c.objects = c.objects.Derive(nil, []snapshot.Ref{route.Ref}, nil)
+	c.serves(httpRoutes.port, "/p0", "503")
+	c.serves(httpRoutes.port, "/other", "home")
+}
