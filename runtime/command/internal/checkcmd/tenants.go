@@ -28,6 +28,7 @@ func tenantsCommand(sess *session.Session) *cobra.Command {
 		Short: "Print Tenants for the namespaces that have routes and no Tenant",
 		Long: `Prints a Tenant for each namespace that has routes and no Tenant, except for the platform's namespaces.
 Each Tenant grants the hosts, ports, Secrets, backends and infrastructure that its objects use now.
+It has maxRouteHeapMiB if its routes exceed the default.
 Namespaces that share a host name form one Tenant, and can then use each other's Secrets.
 
 It compiles the input with these Tenants, as with --tenancy=enforce unless the mode is strict.
@@ -76,13 +77,15 @@ func printTenants(ctx context.Context, sess *session.Session, paths []string) er
 			return err
 		}
 	}
-	text, err := addTenants(in, proposal)
-	if err != nil {
-		return cli.Failure("%w", err)
-	}
-	after, err := evaluate(mode)
-	if err != nil {
-		return err
+	var text []byte
+	var after *preview.Result
+	for after == nil || proposal.RaiseHeapLimits(after.Result) {
+		if text, err = addTenants(in, proposal); err != nil {
+			return cli.Failure("%w", err)
+		}
+		if after, err = evaluate(mode); err != nil {
+			return err
+		}
 	}
 	if _, err := sess.Out.Write(text); err != nil {
 		return cli.Failure("writing the Tenants: %w", err)

@@ -94,6 +94,8 @@ func TestOnlyTheTighterGrantPasses(t *testing.T) {
 		{"", "limits: {Ingress: 0}", "limits allows more of Ingress"},
 		{"", "maxRouteSize: 5", "maxRouteSize becomes unlimited"},
 		{"maxBufferedBytes: 9000", "maxBufferedBytes: 8000", "maxBufferedBytes is raised"},
+		{"maxRouteHeapMiB: 97", "", "maxRouteHeapMiB is raised"},
+		{"", "maxRouteHeapMiB: 95", "maxRouteHeapMiB is raised"},
 		{"", "maxPolicies: 19", "maxPolicies is raised"},
 		{"maxPolicies: 21", "", "maxPolicies is raised"},
 	} {

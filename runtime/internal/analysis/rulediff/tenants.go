@@ -37,6 +37,9 @@ var loosenings = map[string]func(old, now *api.TenantSpec) string{
 	"maxRouteSize":     func(old, now *api.TenantSpec) string { return raisedSize(old.MaxRouteSize, now.MaxRouteSize) },
 	"maxBufferedBytes": func(old, now *api.TenantSpec) string { return raisedSize(old.MaxBufferedBytes, now.MaxBufferedBytes) },
 	"maxPolicies":      func(old, now *api.TenantSpec) string { return raised(old.PolicyLimit(), now.PolicyLimit()) },
+	"maxRouteHeapMiB": func(old, now *api.TenantSpec) string {
+		return raised(tenancy.RouteHeapMiB(old.MaxRouteHeapMiB), tenancy.RouteHeapMiB(now.MaxRouteHeapMiB))
+	},
 }
 
 // tenantsByName returns copies whose spec.namespaces also has the namespaces that the selector finds.
