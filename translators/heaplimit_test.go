@@ -416,6 +416,9 @@ func TestRefusalForTheHeapCostsAtMostTwiceTheLimit(t *testing.T) {
 		"origins": func(size int) string {
 			return paths + resource("RoutePolicy", "shop/p", "targetSelectors: [{kinds: [HTTPRoute]}], "+wildcardOrigins(25*size))
 		},
+		"identity headers": func(size int) string {
+			return paths + heapPolicy("shop/login", "kind: HTTPRoute, name: r0", authServer(each(25*size, ", ", "x-the-user-s-name#")))
+		},
 	} {
 		cost := func(size int, isRefused bool) float64 {
 			input := newHeapSite("maxRouteHeapMiB: 24").with("routes", objects(size)).load(t)

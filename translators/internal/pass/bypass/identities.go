@@ -117,7 +117,7 @@ func hasIdentityHeaders(r *ir.Route) bool {
 
 func (x *identityPass) reserveInTable(routes []*ir.Route, entry entryGuards, last identityTable) identityTable {
 	next := identityTable{routes: routes, entry: entry}
-	index := identityIndex{byScope: map[identityScope][]trustedHeader{}, seen: map[indexedHeader]bool{}}
+	index := identityIndex{byScope: map[identityScope][]trustedHeader{}, seen: map[indexedHeader]bool{}, added: map[indexedGuard]bool{}}
 	for _, r := range routes {
 		if hasIdentityHeaders(r) {
 			r = withGuardsAndBackends(r)
@@ -125,26 +125,38 @@ func (x *identityPass) reserveInTable(routes []*ir.Route, entry entryGuards, las
 			next.hasIdentities = true
 		}
 	}
+	byKey := map[string][]*ir.Feature{}
 	next.routes = ir.Replace(routes, func(r *ir.Route) *ir.Route {
 		if r.Forward == nil {
 			return r
 		}
-		var trusted []trustedHeader
+		var services []string
 		if next.hasIdentities {
-			trusted = index.find(x.services.of(r), requiredHost(r))
+			services = x.services.of(r)
 		}
-		removals := x.missingRemovals(r, append(trusted, x.identities.ports.trustedBehind(x.program, r, entry)...))
+		ports := x.identities.ports.trustingPorts(x.program, r, entry)
+		if len(services)+len(ports) == 0 {
+			return r
+		}
+		key := removalKey(r, services, ports)
+		removals, isKnown := byKey[key]
+		if !isKnown {
+			trusted := index.find(services, requiredHost(r))
+			for _, port := range ports {
+				trusted = append(trusted, x.identities.ports.byPort[port]...)
+			}
+			removals = ir.Replace(x.missingRemovals(r, trusted), x.shared)
+			byKey[key] = removals
+		}
 		if len(removals) == 0 {
 			return r
 		}
 		for _, f := range removals {
-			for _, name := range f.ReservedHeaders.Names {
-				next.notes = append(next.notes, noteOn(r, cmp.Or(f.Origins...), name))
-			}
+			next.notes = append(next.notes, noteOn(r, cmp.Or(f.Origins...), f.ReservedHeaders.Names...))
 		}
 		out := cmp.Or(last.replaced[r], x.replaced[r])
 		if out == nil || !reflect.DeepEqual(out.Features[len(r.Features):], removals) {
-			out = r.WithFeatures(ir.Replace(removals, x.shared)...)
+			out = r.WithFeatures(removals...)
 		}
 		if next.replaced == nil {
 			next.replaced = map[*ir.Route]*ir.Route{}
@@ -154,6 +166,15 @@ func (x *identityPass) reserveInTable(routes []*ir.Route, entry entryGuards, las
 		return out
 	})
 	return next
+}
+
+// removalKey is equal for the routes of a virtual host that remove the same headers, so that a long list is read once for all of them.
+func removalKey(r *ir.Route, services, ports []string) string {
+	key := fmt.Appendf(nil, "%q %q %q %q", cmp.Or(r.Origins...).Namespace, requiredHost(r), services, ports)
+	for _, f := range r.Features {
+		key = fmt.Appendf(key, " %p", f)
+	}
+	return string(key)
 }
 
 // missingRemovals returns a feature for each guard with trusted headers that the route would forward.
@@ -227,10 +248,17 @@ type indexedHeader struct {
 	name, namespace, host string
 }
 
+// indexedGuard is a guard whose headers an identityIndex has for one Service. All routes of a policy share its guard.
+type indexedGuard struct {
+	guard                    *ir.Feature
+	namespace, host, service string
+}
+
 // identityIndex finds the trusted headers of a Service without a visit to the routes of other hosts.
 type identityIndex struct {
 	byScope map[identityScope][]trustedHeader
 	seen    map[indexedHeader]bool
+	added   map[indexedGuard]bool
 }
 
 func (x identityIndex) add(r *ir.Route, services []string) {
@@ -240,9 +268,18 @@ func (x identityIndex) add(r *ir.Route, services []string) {
 		hosts = wildcardHosts
 	}
 	for _, guard := range r.Features {
-		for _, name := range reservableHeaders(guard) {
-			h := trustedHeader{name, cmp.Or(cmp.Or(guard.Origins...), cmp.Or(r.Origins...)).Namespace, host, guard, r}
-			for _, service := range services {
+		if len(guard.Traits().IdentityHeaders) == 0 {
+			continue
+		}
+		namespace := cmp.Or(cmp.Or(guard.Origins...), cmp.Or(r.Origins...)).Namespace
+		for _, service := range services {
+			key := indexedGuard{guard, namespace, host, service}
+			if x.added[key] {
+				continue
+			}
+			x.added[key] = true
+			for _, name := range reservableHeaders(guard) {
+				h := trustedHeader{name, namespace, host, guard, r}
 				x.insert(identityScope{service, hosts}, h)
 				x.insert(identityScope{service, everyHost}, h)
 			}

@@ -127,17 +127,15 @@ func (x *portIdentities) updateEntries(listeners []*ir.Listener) {
 	}
 }
 
-// trustedBehind returns the identity headers of a route's ports if it admits strangers.
-func (x *portIdentities) trustedBehind(p *ir.Program, r *ir.Route, entry entryGuards) (trusted []trustedHeader) {
+// trustingPorts returns the route's backend ports that get identity headers from other hosts, unless strangers cannot use the route.
+func (x *portIdentities) trustingPorts(p *ir.Program, r *ir.Route, entry entryGuards) []string {
 	if len(x.byPort) == 0 {
 		return nil
 	}
-	for _, port := range portsOf(p, r) {
-		trusted = append(trusted, x.byPort[port]...)
-	}
+	ports := slices.DeleteFunc(portsOf(p, r), func(port string) bool { return len(x.byPort[port]) == 0 })
 	isGuardedByChain := entry.rejectsAll || (entry.rejectsByAuthService && needsAuthService(r))
-	if len(trusted) == 0 || isGuardedByChain || slices.ContainsFunc(r.Features, strength.CertainlyRejectsStrangers) {
+	if len(ports) == 0 || isGuardedByChain || slices.ContainsFunc(r.Features, strength.CertainlyRejectsStrangers) {
 		return nil
 	}
-	return trusted
+	return ports
 }

@@ -29,8 +29,10 @@ var (
 // ruleNote is one part of a note about a rule, which can have many routes on many hosts.
 type ruleNote struct {
 	ruleName
-	// source is the object whose guard has the effect. detail is a path or a header.
-	source, detail string
+	// source is the object whose guard has the effect.
+	source string
+	// details has a path or headers. It is not empty, and many notes can share it.
+	details []string
 }
 
 type ruleName struct {
@@ -38,8 +40,8 @@ type ruleName struct {
 	part   string
 }
 
-func noteOn(r *ir.Route, source ir.Origin, detail string) ruleNote {
-	return ruleNote{ruleName{cmp.Or(r.Origins...), irname.Part(r)}, source.String(), detail}
+func noteOn(r *ir.Route, source ir.Origin, details ...string) ruleNote {
+	return ruleNote{ruleName{cmp.Or(r.Origins...), irname.Part(r)}, source.String(), details}
 }
 
 // inheritedBy returns a note for each of the guards that has an effect on the rule, which can skip them.
@@ -69,9 +71,18 @@ func reportRemoved(objects *snapshot.Snapshot, notes []ruleNote) []snapshot.Diag
 // report returns one diagnostic for each rule. describe gets sorted lists without duplicates.
 func report(objects *snapshot.Snapshot, notes []ruleNote, code *snapshot.Code, describe func(sources, details []string) string) (out []snapshot.Diagnostic) {
 	sources, details := map[ruleName][]string{}, map[ruleName][]string{}
+	// The matches of a rule share their list of headers.
+	type sharedList struct {
+		ruleName
+		first *string
+	}
+	isAdded := map[sharedList]bool{}
 	for _, n := range notes {
 		sources[n.ruleName] = append(sources[n.ruleName], n.source)
-		details[n.ruleName] = append(details[n.ruleName], n.detail)
+		if list := (sharedList{n.ruleName, &n.details[0]}); !isAdded[list] {
+			isAdded[list] = true
+			details[n.ruleName] = append(details[n.ruleName], n.details...)
+		}
 	}
 	for name := range sources {
 		if o := objects.Get(name.object.GroupKind(), name.object.Namespace, name.object.Name); o != nil {
