@@ -119,6 +119,8 @@ type Grants struct {
 	reserved hostIndex
 	// excepted holds the hosts and wildcards that are exceptions, and divided the patterns of which a part is one.
 	excepted, divided map[string]bool
+	// inPaths holds the hosts of all Paths.
+	inPaths map[string]bool
 	// granted holds the namespaces of the Services in Backends.
 	granted map[string]bool
 	// unassigned is the owner of the namespaces that owners lacks.
@@ -128,13 +130,14 @@ type Grants struct {
 // New returns the grants of the tenants. A platform namespace keeps its authority even if a tenant lists it.
 func New(mode Mode, platformNamespaces []string, tenants []*Tenant) *Grants {
 	g := &Grants{Mode: mode, Tenants: tenants, owners: map[string]Owner{}, hosts: map[string]*Tenant{}, ports: map[int]*Tenant{}, granted: map[string]bool{},
-		excepted: map[string]bool{}, divided: map[string]bool{}}
+		excepted: map[string]bool{}, divided: map[string]bool{}, inPaths: map[string]bool{}}
 	for _, t := range tenants {
 		for _, namespace := range t.Namespaces {
 			g.owners[namespace] = Owner{Tenant: t}
 		}
 		for _, p := range t.Paths {
 			g.hosts[p.Host] = nil
+			g.inPaths[p.Host] = true
 		}
 		for _, host := range t.Hosts {
 			g.hosts[host] = t
@@ -208,6 +211,9 @@ func (g *Grants) Host(pattern string) (owner *Tenant, reserved bool) {
 	_, reserved = g.hosts[pattern]
 	return nil, reserved
 }
+
+// IsInPaths reports whether a tenant has a path of the host. g may be nil.
+func (g *Grants) IsInPaths(host string) bool { return g != nil && g.inPaths[host] }
 
 // TenantOfDomains returns the name of the tenant that owns all domains of a virtual host, or "". g may be nil.
 func (g *Grants) TenantOfDomains(domains []string) (name string) {

@@ -103,6 +103,7 @@ func (c *comparer) compareRoutes() {
 	for _, ref := range slices.SortedFunc(maps.Keys(moved), snapshot.Ref.Compare) {
 		c.compareReach(ref, moved[ref])
 	}
+	c.compareReservedHosts()
 	groupsOfPair := map[[2]*servedRoute][]*changeGroup{}
 	for _, p := range placements {
 		if p.partner == nil {

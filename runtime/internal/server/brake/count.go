@@ -8,9 +8,11 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/hostnames"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/trace"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/wasm/abi"
@@ -26,23 +28,31 @@ type withdrawal struct {
 // count returns the routes that before serves and that after removes or closes with an error status.
 //
 // A route is a Mapping, a path of an Ingress, a rule of an HTTPRoute or GRPCRoute, a route that a Wasm module makes, or a TCP, TLS
-// or UDP route. A route with several hosts, listeners or matches counts once, and is stopped if it loses at least half of them.
+// or UDP route. A route with several hosts, listeners or matches counts once, and is stopped if it loses at least half of them,
+// or a host that becomes shared by path.
 func count(before, after *translators.Result) (w withdrawal) {
 	was, now := newRouting(before), newRouting(after)
-	pairs := map[[2]*routeTable]int{}
+	grants := after.Intermediate.Grants
+	// wildcard is set for a reserved host. A route that remains there only had the host because another route names it.
+	type tablePair struct{ old, next, wildcard *routeTable }
+	pairs := map[tablePair]int{}
 	for at, tables := range was.tables {
 		for host, table := range tables {
-			pairs[[2]*routeTable{table, hostname.Lookup(now.tables[at], host)}]++
+			pairs[tablePair{table, hostname.Lookup(now.tables[at], host), now.aroundReserved(at, host)}]++
 		}
 	}
 	places, lost := map[routeID]int{}, map[routeID]int{}
 	for pair, n := range pairs {
-		for _, r := range pair[0].routes {
+		for _, r := range pair.old.routes {
 			places[r.id] += n
-			if !pair[1].serves(r) {
+			keepsWildcard := pair.wildcard.serves(r) && grants.Owner(r.id.object.Namespace) == tenancy.Owner{}
+			if !pair.next.serves(r) && !keepsWildcard {
 				lost[r.id] += n
 			}
 		}
+	}
+	for _, id := range was.losingSharedHosts(grants) {
+		lost[id] = places[id]
 	}
 	for id, n := range lost {
 		if 2*n >= places[id] {
@@ -147,6 +157,40 @@ func newRouting(r *translators.Result) *routing {
 		}
 	}
 	return x
+}
+
+// aroundReserved returns the table of the narrowest unreserved wildcard that covers a reserved host, or else nil.
+func (x *routing) aroundReserved(at entrance, host string) *routeTable {
+	grants := x.result.Intermediate.Grants
+	if !grants.Enforced() {
+		return nil
+	}
+	name := hostname.WithoutPort(host)
+	for pattern := range hostname.CoveringByLabel(name) {
+		_, isReserved := grants.Host(pattern)
+		switch {
+		case isReserved:
+		case pattern == name:
+			return nil
+		default:
+			return hostname.Lookup(x.tables[at], pattern)
+		}
+	}
+	return nil
+}
+
+// losingSharedHosts returns the routes without a Tenant that lose a host which appears in a tenant's paths. A new entry in hosts
+// does not count, because below a catch-all route that is every new team.
+func (x *routing) losingSharedHosts(next *tenancy.Grants) (ids []routeID) {
+	previous := x.result.Intermediate.Grants
+	for _, loss := range hostnames.LostToTenants(x.result.Effective(), previous, next) {
+		served := x.routes[loss.Route]
+		isNewlyShared := next.IsInPaths(loss.Host) && !previous.IsInPaths(loss.Host)
+		if served != nil && isNewlyShared && next.Owner(loss.Route.Origins[0].Namespace).Tenant == nil {
+			ids = append(ids, served.id)
+		}
+	}
+	return ids
 }
 
 func (x *routing) add(at entrance, hosts []string, t *routeTable) {

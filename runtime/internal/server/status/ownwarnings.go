@@ -17,7 +17,7 @@ const reasonWarning = "ConfigurationWarning"
 var unusedReasons = map[*snapshot.Code]string{policies.CodeExpired: "Expired", policies.CodeUnknownPolicy: "NoEffect", engine.CodeNoEffect: "NoEffect"}
 
 // addOwnWarnings records the warnings about Chancery's kinds whose conditions stay true, ignored address lists, lowered buffers,
-// and patterns in literal paths.
+// lost hosts, and patterns in literal paths.
 func addOwnWarnings(outcomes map[snapshot.Ref]Outcome, diagnostics []snapshot.Diagnostic) {
 	for i := range diagnostics {
 		d := &diagnostics[i]
@@ -28,8 +28,9 @@ func addOwnWarnings(outcomes map[snapshot.Ref]Outcome, diagnostics []snapshot.Di
 			continue
 		}
 		outcome, ok := outcomes[d.Object]
-		// The other controller of an adopted route may read the path as a pattern.
-		explainsNotFound := problem.IsLiteralPattern(d.Code) && !outcome.Foreign
+		losesHost := problem.IsNarrowed(d.Code) && d.Object.IsRoute()
+		// The other controller of an adopted route may read the path as a pattern, and knows no Tenants.
+		explainsNotFound := (problem.IsLiteralPattern(d.Code) || losesHost) && !outcome.Foreign
 		if !needsEvent && !explainsNotFound {
 			continue
 		}

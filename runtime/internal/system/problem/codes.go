@@ -38,6 +38,9 @@ func IsUnappliedAnnotation(c *snapshot.Code) bool { return c.ID == "CH-ATTACH-02
 // IsIgnoredLists selects named address lists that are not applied. A command sets Related if its input may only lack their Policy.
 func IsIgnoredLists(c *snapshot.Code) bool { return c.ID == "CH-ATTACH-071" }
 
+// IsNarrowed selects an object that does not serve the hosts or paths of other owners.
+func IsNarrowed(c *snapshot.Code) bool { return c.ID == "CH-TENANT-002" }
+
 // IsLoweredBuffer selects a route's setting that its Tenant's maxBufferedBytes has lowered.
 func IsLoweredBuffer(c *snapshot.Code) bool { return c.ID == "CH-TENANT-015" }
 

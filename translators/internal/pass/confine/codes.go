@@ -12,7 +12,8 @@ var (
 			"wildcard listener.",
 		"Use a granted host, or extend spec.hosts or spec.paths of the Tenant.")
 	codeNarrowed = snapshot.Notice.Code("CH-TENANT-002", "Wildcard route confined",
-		"A route's match or a wildcard Host includes hosts or paths of other owners. It serves only the rest. If a wildcard Host in a "+
+		"A route's match or a wildcard Host includes hosts or paths of other owners. It serves only the rest. This is a warning with "+
+			"an Event if a route loses a host in a Tenant's spec.paths because its own namespace has no Tenant. If a wildcard Host in a "+
 			"namespace without a Tenant has a certificate or guards, and no other Host matches a tenant's name, that name responds with "+
 			"503 over HTTP and 421 over HTTPS.",
 		"Name the intended host and path to remove this diagnostic.")

@@ -32,6 +32,9 @@ type confinement struct {
 	inherited *violation
 	// outsidePaths is the first violation on a host with a granted path. It explains more than another listener's host does.
 	outsidePaths *violation
+	// lostShared has the hosts in tenants' paths that the routes lose for lack of a Tenant, and lostAt the first route's field.
+	lostShared []string
+	lostAt     string
 }
 
 // Fragments returns f limited to the grant of the object's owner. o is nil for global configuration. The result depends only on
@@ -66,6 +69,7 @@ func (s *Stage) Fragments(o *snapshot.Object, f *ir.Fragments, v *snapshot.View)
 	} else if c.inherited != nil {
 		c.narrowed(c.inherited.path)
 	}
+	c.warnAboutSharedHosts()
 	for _, r := range streams {
 		c.addTCPRoute(r)
 	}
@@ -318,15 +322,19 @@ func narrow(f *ir.RouteFragment, r region) *ir.RouteFragment {
 func (c *confinement) addUnassignedRoute(f *ir.RouteFragment, host, field string) {
 	if !c.grants.MayClaim(c.owner, host) {
 		c.dropRoute(c.hostViolation(c.owner, field, host))
+		if c.inheritsHosts() { // Otherwise, the error names the host.
+			c.noteSharedHosts(f, field, c.grants.ReservedOverlapping(host))
+		}
 		return
 	}
 	f = c.withGrantedBackends(f)
 	if f == nil {
 		return
 	}
-	if len(c.reservedWithin(host)) > 0 {
+	if reserved := c.reservedWithin(host); len(reserved) > 0 {
 		// Program excludes the tenants' hosts. The route must not split or mirror a platform route, which still serves them.
 		c.narrowed(field)
+		c.noteSharedHosts(f, field, reserved)
 		apart := *f
 		apart.Group += "\x00unassigned"
 		f = &apart
