@@ -384,6 +384,9 @@ func (ps *policyState) enforceResult(v *objectDecision, e *objectState, r engine
 		d.Severity, d.Code = snapshot.Error, engine.CodeDenied
 		switch {
 		case ps.waive(&d, p, e, now):
+			if ps.wouldRemove(p, e) {
+				d.Detail = engine.RemovedAtExpiry
+			}
 		case ps.onlyReports(p):
 			ps.reportOnly(&d, p)
 		case e.selection.onlyBySource(p.ID):

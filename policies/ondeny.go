@@ -63,6 +63,13 @@ func describesCluster(o *snapshot.Object) bool {
 	return o.GroupKind() == snapshot.KindNamespace || o.GroupKind() == snapshot.KindService
 }
 
+// wouldRemove reports whether the gateway would stop serving an object that the policy denies.
+func (ps *policyState) wouldRemove(p *engine.Policy, e *objectState) bool {
+	isOnlyReported := ps.onlyReports(p) || e.selection.onlyBySource(p.ID) || e.deniesOnlyCreation[p.ID]
+	staysServed := isOnlyReported || p.Spec.KeepsLastGood() || describesCluster(e.object)
+	return !staysServed && p.Spec.At(api.PointCompile) == api.EnforceDeny
+}
+
 // markErrors records in each error which fallback the evaluator may choose.
 func (v *objectDecision) markErrors(o *snapshot.Object) {
 	for i := range v.diags {

@@ -107,6 +107,9 @@ var (
 		"Make the rule cheaper, or narrow its match.")
 )
 
+// RemovedAtExpiry is the Detail of a diagnostic with CodeWaived if the gateway stops serving the object when the exception expires.
+const RemovedAtExpiry = "removed at expiry"
+
 // policyErrorCodes are the codes that indicate an error in a policy, not in an object.
 var policyErrorCodes = []*snapshot.Code{
 	codeSyntax, CodePackage, codeBuiltin, codeNoFunction, codeTypes, codeCompile, codeEntry, codeForeignReference, codeParameters, codeMissingPackage, codeDuplicateID,

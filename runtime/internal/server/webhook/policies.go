@@ -1,6 +1,7 @@
 package webhook
 
 import (
+	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -15,17 +16,21 @@ func emptyMatchWarnings(r *translators.Result, edited snapshot.Ref) (warnings []
 	if a == nil {
 		return nil
 	}
-	var own []*engine.Policy
-	for _, p := range a.Policies() {
-		if p.Object != nil && p.Object.Ref == edited {
-			own = append(own, p)
-		}
-	}
-	for _, note := range a.EmptyMatches(own...) {
+	for _, note := range a.EmptyMatches(policiesOf(a, edited)...) {
 		note.Severity = snapshot.Warning
 		warnings = append(warnings, note)
 	}
 	return warnings
+}
+
+// policiesOf returns the policies that a Policy object defines.
+func policiesOf(a *policies.Admitter, object snapshot.Ref) (own []*engine.Policy) {
+	for _, p := range a.Policies() {
+		if p.Object != nil && p.Object.Ref == object {
+			own = append(own, p)
+		}
+	}
+	return own
 }
 
 // unevaluatedPolicies returns the ID of each valid policy that the dry run skips, by its Policy and by its PolicyExceptions.

@@ -78,7 +78,7 @@ func (w *workspace) diagnose(ctx context.Context, live *snapshot.Snapshot, e Edi
 	if err != nil {
 		return nil, nil, err
 	}
-	emptyMatch := emptyMatchWarnings(r, about)
+	policyWarnings := append(emptyMatchWarnings(r, about), expiryWarnings(r, e.Object)...)
 	unevaluated := unevaluatedPolicies(r)
 	if e.Deletion {
 		unevaluated = w.baseUnevaluated
@@ -114,7 +114,7 @@ func (w *workspace) diagnose(ctx context.Context, live *snapshot.Snapshot, e Edi
 			out.Others = append(out.Others, d)
 		}
 	}
-	out.Own = append(out.Own, emptyMatch...)
+	out.Own = append(out.Own, policyWarnings...)
 	deferErrors(out.Own, func() bool { return access.Serving(r, about) < access.Serving(w.base, about) })
 	return r, out, w.assumeBackends(ctx, e, r, out)
 }
