@@ -96,7 +96,7 @@ func (srv *process) entrypoint(ctx context.Context, ready func(gateway.Addresses
 		g.Observe = func(o gateway.Observation) {
 			writer.Observe(state.Observation{Snapshot: o.Result.Snapshot, Findings: o.Findings, Statuses: o.Result.Statuses, Answered: o.Answered, Program: o.Result.Program,
 				ConnectedPools: o.ConnectedPools, Newest: o.Newest, LostHosts: o.LostHosts, LostGuards: o.LostGuards,
-				Policies: srv.activeSet(), Result: o.Result,
+				Policies: srv.activeSet(), Exceptions: srv.exceptions(), Result: o.Result,
 				Outdated: srv.modules.Outdated(), LiveDigests: srv.modules.LiveDigests(), CustomKinds: srv.customKinds(source)})
 		}
 		writing, end := context.WithCancel(context.WithoutCancel(ctx))

@@ -101,8 +101,12 @@ func (m *PolicyMetrics) Collect(out chan<- prometheus.Metric) {
 	}
 }
 
-// exceptions requires an active policy set.
-func (srv *process) exceptions() []*api.Exception { return srv.admitter.Load().Exceptions() }
+func (srv *process) exceptions() []*api.Exception {
+	if admitter := srv.admitter.Load(); admitter != nil {
+		return admitter.Exceptions()
+	}
+	return nil
+}
 
 // decisionLog opens the decision log. It returns a nil log without --policy-log.
 func (srv *process) decisionLog() (log *decision.Log, closeLog func(), err error) {

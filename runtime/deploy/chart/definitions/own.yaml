@@ -2184,6 +2184,24 @@ spec:
           properties:
             apiVersion:
               type: string
+            findings:
+              description: Up to 50 policies that objects of this namespace violate, with the denials first.
+              items:
+                properties:
+                  expires:
+                    description: The expiry of the PolicyException that waives it.
+                    type: string
+                  object:
+                    description: Its kind, namespace and name.
+                    type: string
+                  policy:
+                    description: The policy's ID. It is absent for a policy source that did not load.
+                    type: string
+                  result:
+                    description: denied, reported, warned or waived.
+                    type: string
+                type: object
+              type: array
             gateways:
               description: The platform's and the tenant's Gateways that accept routes from this namespace.
               items:
@@ -2282,6 +2300,9 @@ spec:
             tenant:
               description: Name of the Tenant.
               type: string
+            totalFindings:
+              description: The number of findings, including those that are not listed.
+              type: integer
             usage:
               additionalProperties:
                 type: integer

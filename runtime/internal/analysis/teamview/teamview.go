@@ -1,5 +1,5 @@
 // Package teamview adds to TenantReports the facts that a team cannot read with kubectl: the Gateways and IngressClasses that it
-// can use, and the platform's settings and policies that apply to it.
+// can use, the platform's settings and policies that apply to it, and the results of policies for its objects.
 //
 // Every member reads the report, so it must name no other team, and have no value that could be a credential or an address.
 package teamview
@@ -30,7 +30,10 @@ type Input struct {
 	ID     string
 	Result *translators.Result
 	// Policies may be nil.
-	Policies *engine.Set
+	Policies   *engine.Set
+	Exceptions []*policy.Exception
+	// Findings are the diagnostics of all stages.
+	Findings []snapshot.Diagnostic
 	// Addresses has those of each Gateway's status.
 	Addresses map[snapshot.Ref][]string
 }
@@ -70,6 +73,7 @@ func (b *Builder) Complete(reports map[string]tenantreport.Report, in Input) {
 		r.Policies = matchingPolicies(policies, r.Tenant, in.Result.Snapshot.Get(snapshot.KindNamespace, "", namespace))
 		reports[namespace] = r
 	}
+	in.addFindings(reports)
 }
 
 func (in Input) usableGateways(namespace string, candidates []*snapshot.Object) (usable []tenantreport.Gateway) {
@@ -130,14 +134,15 @@ func platformPolicies(set *engine.Set) (policies []*engine.Policy) {
 		return nil
 	}
 	for _, p := range set.Policies {
-		// The ID of a source that did not load is its path or URL.
-		isUnloadedSource := p.Broken != nil && p.Object == nil
-		if p.Tenant == "" && !isUnloadedSource {
+		if p.Tenant == "" && !isUnloadedSource(p) {
 			policies = append(policies, p)
 		}
 	}
 	return policies
 }
+
+// isUnloadedSource reports whether the ID of a policy is the path or URL of a source that did not load.
+func isUnloadedSource(p *engine.Policy) bool { return p.Broken != nil && p.Object == nil }
 
 // matchingPolicies returns the IDs of the policies that can match an object in a tenant's namespace. It ignores kinds and labels,
 // so that the list also covers the team's next object, and does not change with its edits.

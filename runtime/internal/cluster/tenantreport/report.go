@@ -42,6 +42,26 @@ type Report struct {
 	// Platform lists, for each platform namespace, the kinds of its objects that can affect the tenant's routes.
 	Platform map[string][]string `json:"platform,omitempty"`
 	View     `json:",inline"`
+
+	PolicyResults `json:",inline"`
+}
+
+// PolicyResults are those for the objects of the report's namespace. The CRD of 0.17 rejects these fields.
+type PolicyResults struct {
+	Findings []Finding `json:"findings,omitempty"`
+	// TotalFindings includes those that Findings leaves out.
+	TotalFindings int `json:"totalFindings,omitempty"`
+}
+
+// Finding is a policy that an object violates.
+type Finding struct {
+	Object string `json:"object"`
+	// Policy is empty for a policy source that did not load.
+	Policy string `json:"policy,omitempty"`
+	// Result is denied, reported, warned or waived.
+	Result string `json:"result"`
+	// Expires is that of the exception of a waived finding.
+	Expires string `json:"expires,omitempty"`
 }
 
 // View is the part of a report that package teamview computes. The CRD of 0.13 rejects these fields.

@@ -64,7 +64,8 @@ func (w *Writer) writeTenantReports(ctx context.Context) {
 			addresses = current
 			// All parts come from one observation. With separate schedules, one edit would write a report twice.
 			wanted = tenantreport.Build(o.Snapshot, o.grants(), w.installation(), w.options.PlatformNamespaces...)
-			builder.Complete(wanted, teamview.Input{ID: w.options.ID, Result: o.Result, Policies: o.Policies, Addresses: addresses})
+			builder.Complete(wanted, teamview.Input{ID: w.options.ID, Result: o.Result, Policies: o.Policies, Addresses: addresses,
+				Findings: o.Findings, Exceptions: o.Exceptions})
 		}
 		// In a large cluster with constant edits, computing the reports takes about a tenth of a core.
 		pause = max(reportInterval, min(9*time.Since(started), maxReportPause))
@@ -81,15 +82,27 @@ func (w *Writer) writeTenantReports(ctx context.Context) {
 // syncTenantReports leaves out the fields that an old CRD rejects. Each call tries them first, and so finds an upgraded CRD.
 func (w *Writer) syncTenantReports(ctx context.Context, wanted map[string]tenantreport.Report) error {
 	err := syncReports(ctx, w, tenantreport.Kind, tenantreport.Resource, wanted)
-	if !isUndeclaredField(err) {
-		return err
+	for _, drop := range newestFieldsFirst {
+		if !isUndeclaredField(err) {
+			break
+		}
+		reduced := make(map[string]tenantreport.Report, len(wanted))
+		for namespace, r := range wanted {
+			drop(&r)
+			reduced[namespace] = r
+		}
+		if !reflect.DeepEqual(reduced, wanted) { // The same reports would be rejected again.
+			err = syncReports(ctx, w, tenantreport.Kind, tenantreport.Resource, reduced)
+		}
+		wanted = reduced
 	}
-	reduced := make(map[string]tenantreport.Report, len(wanted))
-	for namespace, r := range wanted {
-		r.View = tenantreport.View{}
-		reduced[namespace] = r
-	}
-	return syncReports(ctx, w, tenantreport.Kind, tenantreport.Resource, reduced)
+	return err
+}
+
+// newestFieldsFirst removes the fields that each earlier version of the CRD lacks.
+var newestFieldsFirst = []func(*tenantreport.Report){
+	func(r *tenantreport.Report) { r.PolicyResults = tenantreport.PolicyResults{} },
+	func(r *tenantreport.Report) { r.View = tenantreport.View{} },
 }
 
 // isUndeclaredField reports whether server-side apply has rejected a field that the CRD lacks. That error has no reason of its own.

@@ -65,6 +65,7 @@ func forAllTeams(name, fields string) string {
 func (c *teams) observe() Observation {
 	o := c.observer.observe()
 	o.Policies = c.admitter.Set()
+	o.Exceptions = c.admitter.Exceptions()
 	return o
 }
 
@@ -72,7 +73,8 @@ func (c *teams) reports() map[string]tenantreport.Report {
 	o := c.observe()
 	all := tenantreport.Build(o.Snapshot, o.grants(), tenantreport.Installation{Namespace: "default"}, "default")
 	addresses, _ := newDeriver().gatewayAddresses(&o)
-	c.builder.Complete(all, teamview.Input{ID: "default", Result: o.Result, Policies: o.Policies, Addresses: addresses})
+	c.builder.Complete(all, teamview.Input{ID: "default", Result: o.Result, Policies: o.Policies, Addresses: addresses,
+		Findings: o.Findings, Exceptions: o.Exceptions})
 	return all
 }
 

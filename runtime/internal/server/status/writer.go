@@ -23,6 +23,7 @@ import (
 	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/rest"
 
+	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/certnames"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
@@ -167,6 +168,8 @@ type Observation struct {
 	LostGuards func() []recent.LostGuards
 	// Policies are the active policies, or nil.
 	Policies *engine.Set
+	// Exceptions are the valid PolicyExceptions, including those of the policy sources.
+	Exceptions []*policy.Exception
 	// LiveDigests are the digests of the live Wasm modules, by Translator.
 	LiveDigests map[snapshot.Ref]string
 	// Outdated are the Translators whose live Wasm module was loaded for an earlier spec.
