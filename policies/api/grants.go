@@ -35,6 +35,9 @@ func IsGrantableHost(h string) bool {
 	return validHost(h) && exactHost.MatchString(strings.TrimPrefix(h, "*."))
 }
 
+// IsGrantablePath reports whether a path has an effect in spec.paths of a Tenant.
+func IsGrantablePath(p tenancy.Path) bool { return validPath(p) }
+
 func validPath(p tenancy.Path) bool {
 	return exactHost.MatchString(p.Host) && pathPrefix.MatchString(p.Prefix)
 }

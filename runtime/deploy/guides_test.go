@@ -43,7 +43,7 @@ func TestClusterGuides(t *testing.T) {
 	c := startGuideCluster(t, guides)
 	c.shell.Follow(guidetest.Find(t, guides, guidetest.Install))
 	for _, guide := range guides {
-		if guide.NeedsCluster() && !slices.Contains([]string{productionGuide, teamGuide, upgradingGuide}, guide.Name) {
+		if guide.NeedsCluster() && !slices.Contains([]string{productionGuide, teamGuide, sharedHostsGuide, upgradingGuide}, guide.Name) {
 			c.shell.Follow(guide)
 		}
 	}

@@ -102,7 +102,7 @@ func (c *splitCluster) react(command string) {
 }
 
 // removeWebhooks deletes the configurations that startRelease has changed, because Helm cannot upgrade them.
-func (c *splitCluster) removeWebhooks() {
+func (c *guideCluster) removeWebhooks() {
 	for _, kind := range []string{"Validating", "Mutating"} {
 		c.client.Delete("{apiVersion: admissionregistration.k8s.io/v1, kind: " + kind + "WebhookConfiguration, metadata: {name: chancery}}")
 	}

@@ -23,17 +23,24 @@ import (
 )
 
 func tenantsCommand(sess *session.Session) *cobra.Command {
-	return &cobra.Command{
+	var byPath bool
+	command := &cobra.Command{
 		Use:   "tenants [PATH...]",
 		Short: "Print Tenants for the namespaces that have routes and no Tenant",
 		Long: `Prints a Tenant for each namespace that has routes and no Tenant, except for the platform's namespaces.
 Each Tenant grants the hosts, ports, Secrets, backends and infrastructure that its objects use now.
 Namespaces that share a host name form one Tenant, and can then use each other's Secrets.
 
+With --by-path, each team of a shared host gets its own Tenant, with paths and except. Other spellings of a
+delegated path, such as /SHOP and //shop, then get 404. Namespaces still form one Tenant if no prefix separates
+their requests, or if one of them has the host's certificate, listener or passthrough. These Tenants must take
+effect together, before the routes get traffic. Otherwise, paths get 404 until all are applied.
+
 It compiles the input with these Tenants, as with --tenancy=enforce unless the mode is strict.
 If a response would change, it names the route on standard error, and the exit code is 1.
 The exit code is 2 if a part of the input could not be checked. --allow-unchecked accepts such input.`,
 		Example: `  chancery tenants manifests/ > tenants.yaml
+  chancery tenants --by-path manifests/ > tenants.yaml
   chancery tenants --cluster > tenants.yaml && kubectl apply -f tenants.yaml`,
 		Args: func(c *cobra.Command, paths []string) error {
 			if sess.Input.FromCluster {
@@ -45,12 +52,14 @@ The exit code is 2 if a part of the input could not be checked. --allow-unchecke
 			defer heap.CollectRarely()()
 			sess.Input.AssumeSecrets = true
 			sess.Input.AddsTenants = true
-			return printTenants(c.Context(), sess, paths)
+			return printTenants(c.Context(), sess, paths, byPath)
 		},
 	}
+	command.Flags().BoolVar(&byPath, "by-path", false, "give each team of a shared host its own Tenant, with paths and except")
+	return command
 }
 
-func printTenants(ctx context.Context, sess *session.Session, paths []string) error {
+func printTenants(ctx context.Context, sess *session.Session, paths []string, byPath bool) error {
 	in, _, err := sess.LoadPaths(ctx, paths)
 	if err != nil {
 		return err
@@ -68,7 +77,7 @@ func printTenants(ctx context.Context, sess *session.Session, paths []string) er
 	if err != nil {
 		return err
 	}
-	proposal := onboarding.Propose(before.Result, sess.Settings)
+	proposal := onboarding.Propose(before.Result, sess.Settings, byPath)
 	gaps := before.Gaps
 	if tenancy.Mode(sess.Settings.Tenancy) == tenancy.Strict {
 		mode = tenancy.Strict

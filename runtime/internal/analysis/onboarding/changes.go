@@ -1,10 +1,13 @@
 package onboarding
 
 import (
+	"cmp"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -15,7 +18,14 @@ import (
 
 // Changes describes the differences that clients would notice, one in each line, which starts with an object.
 func (p *Proposal) Changes(before, after *translators.Result) []string {
-	lines := slices.Concat(changedSettings(before, after), changedCertificates(before, after), p.lostAffinities(before), p.unknownNeeds(before))
+	lines := slices.Concat(changedCertificates(before, after), p.lostAffinities(before), p.unknownNeeds(before))
+	if p.byPath {
+		after = p.withoutProposedConditions(after)
+		old := withPortHandlingOf(after.Program, before.Program)
+		lines = append(lines, movedRequests(old, after.Program, "loses")...)
+		lines = append(lines, movedRequests(after.Program, old, "gains")...)
+	}
+	lines = append(lines, changedSettings(before, after)...)
 	for _, d := range problem.NotIn(before.Diagnostics, slices.Clone(after.Diagnostics)) {
 		if d.Severity == snapshot.Error || d.Code == translators.CodeEndpointNotGranted {
 			lines = append(lines, describe(d))
@@ -35,6 +45,69 @@ func describe(d snapshot.Diagnostic) string {
 		text += "; " + d.Help
 	}
 	return text
+}
+
+// withoutProposedConditions removes the conditions that the proposed paths and exceptions add to routes. groupByPaths has chosen
+// those so that they reject only other spellings. That does not hold for a route without a claim, such as one for all hosts.
+func (p *Proposal) withoutProposedConditions(r *translators.Result) *translators.Result {
+	paths := r.TenantPathConditions()
+	isOfTenant := func(c ir.ValueMatch) bool {
+		_, isListed := paths[c]
+		return isListed
+	}
+	strip := func(route *ir.Route) *ir.Route {
+		namespace := originNamespace(route)
+		if p.byNamespace[namespace] == nil || p.hasUnclaimedRoute[namespace] || !slices.ContainsFunc(route.Match.Headers, isOfTenant) {
+			return route
+		}
+		stripped := *route
+		stripped.Match.Headers = slices.DeleteFunc(slices.Clone(route.Match.Headers), isOfTenant)
+		return &stripped
+	}
+	out := *r
+	out.Program = new(ir.Rewriter[struct{}]).Routes(r.Program, func(t *ir.RouteTable[struct{}]) {
+		t.Routes = ir.Replace(t.Host.Routes, strip)
+	})
+	return &out
+}
+
+// withPortHandlingOf makes p treat a port in the Host header as the model does. Any Tenant makes virtual hosts ignore that port.
+func withPortHandlingOf(model, p *ir.Program) *ir.Program {
+	out := *p
+	out.RouteConfigs = ir.Replace(p.RouteConfigs, func(c *ir.RouteConfig) *ir.RouteConfig {
+		copied := *c
+		copied.IgnorePort = cmp.Or(ir.Find(model.RouteConfigs, c.Name), c).IgnorePort
+		return &copied
+	})
+	return &out
+}
+
+// movedRequests finds the routes of a program that the other does not choose for all of their requests. No setting shows, for example,
+// that a wildcard Ingress stops yielding to the Ingress of another Tenant.
+func movedRequests(program, other *ir.Program, verb string) (lines []string) {
+	routes := map[*ir.Route]bool{}
+	for r := range ir.AllRoutes(program.RouteConfigs) {
+		// The last branch of a split has no fraction, and stands for the others.
+		if slices.ContainsFunc(r.Origins, ir.Origin.IsRoute) && !r.IsForSpellings() && r.Match.Fraction == nil {
+			routes[r] = true
+		}
+	}
+	for _, c := range access.Counterparts(program, other, routes, nil) {
+		if c.Other == nil || !respondAlike(c.Route, c.Other) {
+			id, _ := access.IDOf(c.Route)
+			lines = append(lines, fmt.Sprintf("%s: %s requests for %s", id.Object, verb, c.Host))
+		}
+	}
+	return lines
+}
+
+// respondAlike reports whether two routes are the same rule, or the same redirect to HTTPS, which one route can do for a whole host.
+func respondAlike(r, other *ir.Route) bool {
+	id, _ := access.IDOf(r)
+	otherID, _ := access.IDOf(other)
+	areOwnRedirects := r.Own && other.Own && r.Redirect != nil
+	isSameRedirect := areOwnRedirects && reflect.DeepEqual(r.Redirect, other.Redirect)
+	return id == otherID || isSameRedirect || other.IsForSpellings()
 }
 
 func changedSettings(before, after *translators.Result) (lines []string) {

@@ -16,11 +16,14 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/installation"
 	"github.com/chancery-gateway/chancery/runtime/internal/settings"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/abbreviate"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators"
 )
+
+const maxNames = 5
 
 // Proposal holds the Tenants for the namespaces that have routes, and belong neither to a Tenant nor to the platform.
 type Proposal struct {
@@ -34,6 +37,9 @@ type Proposal struct {
 	existing *tenancy.Grants
 	// byNamespace has the proposed Tenant of each namespace.
 	byNamespace map[string]*Tenant
+	byPath      bool
+	// hasUnclaimedRoute marks the namespaces with a route whose host no Tenant can list. Only groupByPaths sets it.
+	hasUnclaimedRoute map[string]bool
 }
 
 // Tenant is a proposed Tenant.
@@ -43,9 +49,9 @@ type Tenant struct {
 }
 
 // Propose derives the Tenants from a result that still has its compiler. It must not be compiled in the strict mode, which
-// leaves nothing of the routes without a Tenant.
-func Propose(r *translators.Result, s *settings.Settings) *Proposal {
-	p := &Proposal{settings: s, byNamespace: map[string]*Tenant{}}
+// leaves nothing of the routes without a Tenant. byPath divides shared hosts.
+func Propose(r *translators.Result, s *settings.Settings, byPath bool) *Proposal {
+	p := &Proposal{settings: s, byNamespace: map[string]*Tenant{}, byPath: byPath, hasUnclaimedRoute: map[string]bool{}}
 	p.existing = cmp.Or(r.Intermediate.Grants, tenancy.New(tenancy.Enforce, s.PlatformNamespaces(), nil))
 	all := r.Intermediate.Compiler.Needs(s.ClusterDomain)
 	for _, n := range all {
@@ -53,7 +59,15 @@ func Propose(r *translators.Result, s *settings.Settings) *Proposal {
 			p.byNamespace[namespace] = &Tenant{Spec: policy.TenantSpec{Owner: "unknown", Namespaces: []string{namespace}}}
 		}
 	}
-	p.groupByHosts(all)
+	sharing := "share a host name, so they form one Tenant, %s; they can then use each other's Secrets and Services; " +
+		"--by-path separates them where a path prefix can"
+	if byPath {
+		sharing = "share a certificate, listener, passthrough or wildcard, or requests that no path prefix separates, " +
+			"so they form one Tenant, %s; they can then use each other's Secrets and Services"
+		p.groupByPaths(all, r.Program)
+	} else {
+		p.groupByHosts(all)
+	}
 	p.nameTenants(r.Snapshot)
 	p.grantPorts(all)
 	for _, n := range all {
@@ -64,10 +78,10 @@ func Propose(r *translators.Result, s *settings.Settings) *Proposal {
 	for _, t := range p.Tenants {
 		t.sortGrants()
 		if len(t.Spec.Namespaces) > 1 {
-			p.warn("the namespaces %s share a host name, so they form one Tenant, %s; they can then use each other's Secrets and Services",
-				strings.Join(t.Spec.Namespaces, ", "), t.Name)
+			p.warn("the namespaces %s "+sharing, strings.Join(t.Spec.Namespaces, ", "), t.Name)
 		}
 	}
+	p.warnAboutDividedHosts(r.Snapshot)
 	p.warnAboutSharedGateways(r)
 	return p
 }
@@ -76,20 +90,27 @@ func (p *Proposal) isUnassigned(namespace string) bool {
 	return p.existing.Owner(namespace) == tenancy.Owner{}
 }
 
+func (p *Proposal) isGrantable(host string) bool {
+	return policy.IsGrantableHost(host) && len(p.existing.ReservedOverlapping(host)) == 0
+}
+
 func (p *Proposal) warn(format string, args ...any) {
 	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
 }
 
-// groupByHosts grants each host, and joins the namespaces whose hosts overlap. With spec.paths instead, none of them could keep
-// its certificate.
+// groupByHosts grants each host, and joins the namespaces whose hosts overlap.
 func (p *Proposal) groupByHosts(all []translators.Needs) {
 	users := map[string][]string{}
 	for _, n := range all {
 		if p.byNamespace[n.Object.Namespace] == nil {
 			continue
 		}
-		for _, host := range n.Hosts {
-			if policy.IsGrantableHost(host) && len(p.existing.ReservedOverlapping(host)) == 0 {
+		hosts := slices.Clone(n.WholeHosts)
+		for _, r := range n.Routes {
+			hosts = append(hosts, r.Host)
+		}
+		for _, host := range hosts {
+			if p.isGrantable(host) {
 				users[host] = append(users[host], n.Object.Namespace)
 			}
 		}
@@ -130,8 +151,8 @@ func (p *Proposal) join(kept, dropped *Tenant) *Tenant {
 	return kept
 }
 
-// nameTenants names each Tenant for its first namespace. Applying it must not replace an existing Tenant, even a rejected one.
-func (p *Proposal) nameTenants(objects *snapshot.Snapshot) {
+// existingNames returns the names of the existing Tenants, including the rejected ones.
+func (p *Proposal) existingNames(objects *snapshot.Snapshot) map[string]bool {
 	isTaken := map[string]bool{}
 	for _, t := range p.existing.Tenants {
 		isTaken[t.Name] = true
@@ -144,6 +165,12 @@ func (p *Proposal) nameTenants(objects *snapshot.Snapshot) {
 			isTaken[d.Object.Name] = true
 		}
 	}
+	return isTaken
+}
+
+// nameTenants names each Tenant for its first namespace. Applying it must not replace an existing Tenant.
+func (p *Proposal) nameTenants(objects *snapshot.Snapshot) {
+	isTaken := p.existingNames(objects)
 	for _, namespace := range slices.Sorted(maps.Keys(p.byNamespace)) {
 		t := p.byNamespace[namespace]
 		if t.Name != "" {
@@ -206,6 +233,38 @@ func (t *Tenant) sortGrants() {
 		*list = slices.Compact(slices.Sorted(slices.Values(*list)))
 	}
 	slices.Sort(s.Ports)
+	slices.Sort(s.Except)
+	slices.SortFunc(s.Paths, comparePaths)
+}
+
+// warnAboutDividedHosts explains the effects of paths and exceptions.
+func (p *Proposal) warnAboutDividedHosts(objects *snapshot.Snapshot) {
+	var divided, exceptedPaths []string
+	for _, t := range p.Tenants {
+		for _, part := range slices.Concat(t.Spec.Paths, t.Spec.Exceptions()) {
+			divided = append(divided, part.Host)
+		}
+		for _, part := range t.Spec.Exceptions() {
+			if part.Prefix != "" {
+				exceptedPaths = append(exceptedPaths, part.String())
+			}
+		}
+	}
+	if len(exceptedPaths) > 0 {
+		p.warn("other spellings of %s will get 404, such as those in another letter case or with a doubled slash",
+			abbreviate.List(exceptedPaths, ", ", maxNames))
+	}
+	if len(divided) == 0 {
+		return
+	}
+	slices.Sort(divided)
+	p.warn("the Tenants of %s must take effect together, before the routes get traffic; otherwise, paths get 404 until all are applied",
+		abbreviate.List(slices.Compact(divided), ", ", maxNames))
+	// The mode warn lifts every grant and inherited port guard, so it is harmless only while nothing is isolated.
+	if len(p.existingNames(objects)) == 0 && tenancy.Mode(p.settings.Tenancy) != tenancy.Strict {
+		p.warn("no Tenant exists yet, so a running gateway can use tenancy: warn (--tenancy=warn) while you apply them; " +
+			"return to enforce afterwards, because warn lifts every grant and inherited port guard")
+	}
 }
 
 // warnAboutSharedGateways only suggests a platform namespace, because that has authority over all teams.

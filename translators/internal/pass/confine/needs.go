@@ -18,12 +18,20 @@ var CodeEndpoint = codeEndpoint
 type Needs struct {
 	Object    snapshot.Ref
 	HasRoutes bool
-	// Hosts can have patterns that no Tenant can list, such as "*".
-	Hosts []string
+	// WholeHosts are those of its certificates, listeners and passthroughs. Like the hosts of Routes, they can have patterns that
+	// no Tenant can list, such as "*".
+	WholeHosts []string
+	Routes     []RouteNeed
 	// Ports are those whose connections the object takes as a whole. ListenerPorts need no grant if the platform listens there too.
 	Ports, ListenerPorts []int
 	Secrets, Backends    []string
 	Infrastructure       tenancy.Infrastructure
+}
+
+// RouteNeed has the requests of an HTTP route. Host is "*" for a regular expression.
+type RouteNeed struct {
+	Host  string
+	Match *ir.Match
 }
 
 // NeedsOf derives them from the fragments of an object, with the checks that Stage.Fragments makes.
@@ -53,22 +61,24 @@ func NeedsOf(o *snapshot.Object, f *ir.Fragments, objects *snapshot.Snapshot, cl
 
 func (n *Needs) addHostsAndPorts(o *snapshot.Object, f *ir.Fragments, v *snapshot.View) {
 	for _, h := range f.Hosts {
-		n.Hosts = append(n.Hosts, h.SNI)
+		n.WholeHosts = append(n.WholeHosts, h.SNI)
 	}
 	for _, r := range f.Routes {
+		need := RouteNeed{Host: "*", Match: &r.Route.Match}
 		if r.Hosts.Kind == ir.HostGlob {
-			n.Hosts = append(n.Hosts, r.Hosts.Value)
+			need.Host = r.Hosts.Value
 		}
+		n.Routes = append(n.Routes, need)
 	}
 	for _, r := range f.TCPRoutes {
 		if r.SNI != "" {
-			n.Hosts = append(n.Hosts, r.SNI)
+			n.WholeHosts = append(n.WholeHosts, r.SNI)
 		} else if r.Section != "" {
 			n.Ports = append(n.Ports, sectionPort(v, r.Section))
 		}
 	}
 	for _, s := range socketsOf(o) {
-		n.Hosts = append(n.Hosts, s.host)
+		n.WholeHosts = append(n.WholeHosts, s.host)
 		n.ListenerPorts = append(n.ListenerPorts, s.port)
 		if s.exclusive && o.GroupKind() == v3alpha1.KindTCPMapping {
 			n.Ports = append(n.Ports, s.port)
