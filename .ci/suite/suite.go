@@ -83,7 +83,8 @@ func (s suite) tests(root, dir string) ([]string, error) {
 	integrationTests := files.reaching(fixtures)
 	var names []string
 	for _, name := range files.tests {
-		isIntegration := slices.Contains(integrationTests, name) || s.wholeTree && isOutsideSample(dir, name)
+		isMoved := s.wholeTree && isOutsideSample(dir, name)
+		isIntegration := isMoved || slices.Contains(integrationTests, name)
 		if s.includes(isRaced(dir, name), isIntegration) {
 			names = append(names, name)
 		}

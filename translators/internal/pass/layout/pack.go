@@ -95,7 +95,8 @@ func (l *Layout) separate(parent *ir.VirtualHost, list routeList, members []*mem
 // packBuckets returns as many virtual hosts as stay within maxWeight. It returns false if most routes are shared, because more
 // virtual hosts would not make requests cheaper.
 func (l *Layout) packBuckets(parent *ir.VirtualHost, list routeList, members []*member) ([]*ir.VirtualHost, bool) {
-	distinct, shared, uses := list.weight(), 0, map[*routeGroup]int{}
+	distinct, shared := list.weight(), 0
+	uses := map[*routeGroup]int{}
 	for _, m := range members {
 		for _, g := range m.shared {
 			uses[g]++
