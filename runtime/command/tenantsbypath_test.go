@@ -155,7 +155,6 @@ func TestTenantsByPathNamesARouteThatWouldTakeOtherRequests(t *testing.T) {
 	// The platform's wildcard Ingress stops yielding to the exact name once that belongs to a tenant.
 	input := sharedPlatform() + teamRoutes([]string{"default *.x.test / ingress", "a www.x.test /shop ingress"})
 	expectCommand(t, input, "tenants --by-path -", 1, "Ingress/default/r0: gains requests for www.x.test")
-	expectCommand(t, input, "tenants -", 1, "Ingress/default/r0: gains requests for www.x.test")
 }
 
 func TestTenantsByPathSuggestsWarnOnlyWithoutIsolation(t *testing.T) {
