@@ -107,12 +107,18 @@ func (x *expansion) rule(r *ast.Rule) *ruleSize {
 	}
 	size := &ruleSize{}
 	x.rules[r] = size // ends recursion, which the compiler rejects later
+	hasInput := map[string]bool{}
 	for branch := r; branch != nil; branch = branch.Else {
 		s := &sizeScope{expansion: x, vars: map[ast.Var]typeSize{}, aliases: map[ast.Var]ast.Ref{}}
 		s.hasSchema = (&regoPackage{name: dotted(r.Module.Package.Path)}).isPolicy()
 		s.body(branch.Body)
-		size.value = size.value.plus(s.head(branch.Head))
+		value := s.head(branch.Head)
 		size.largest = max(size.largest, s.largest)
+		// Branches that return the same part of the input have one type.
+		if part := s.returnedInput(branch.Head); part == "" || !hasInput[part] {
+			hasInput[part] = true
+			size.value = size.value.plus(value)
+		}
 	}
 	return size
 }
@@ -164,6 +170,14 @@ func (s *sizeScope) head(h *ast.Head) typeSize {
 		size = size.plus(s.term(key)).collection()
 	}
 	return size
+}
+
+// returnedInput returns the path of the input that is a branch's value, or "".
+func (s *sizeScope) returnedInput(h *ast.Head) string {
+	if h.Value == nil {
+		return ""
+	}
+	return s.inputRef(asRef(h.Value)).String()
 }
 
 // body records the sizes of the terms and variables of a rule body.
@@ -312,9 +326,9 @@ func (s *sizeScope) ref(r ast.Ref) typeSize {
 	size, steps := s.vars[headOf(r)], r[1:]
 	switch target := s.inputRef(r); {
 	case target != nil && s.replaced == 0:
-		return uniformSize(s.inputSize(target))
+		return s.inputSize(target)
 	case target != nil:
-		size = uniformSize(capped(s.inputSize(target) + s.replaced))
+		size = uniformSize(capped(s.inputSize(target)[0] + s.replaced))
 	case r[0].Equal(ast.DefaultRootDocument):
 		path := r.GroundPrefix()
 		size = s.expansion.document(path).plus(uniformSize(s.replaced))
@@ -344,9 +358,9 @@ func (s *sizeScope) inputRef(r ast.Ref) ast.Ref {
 
 // inputSize estimates the size of the schema at a path of the input. A list's schema is as large as that of its elements,
 // so only the names of fields count.
-func (s *sizeScope) inputSize(r ast.Ref) int {
+func (s *sizeScope) inputSize(r ast.Ref) typeSize {
 	if !s.hasSchema {
-		return 1
+		return uniformSize(1)
 	}
 	var names []ast.String
 	for _, step := range r[1:] {
@@ -354,16 +368,20 @@ func (s *sizeScope) inputSize(r ast.Ref) int {
 			names = append(names, name)
 		}
 	}
-	switch len(names) {
-	case 0, 1: // input or input.object
-		return 1000
-	case 2:
-		if names[1] != "spec" {
-			return 50
-		}
-		return 500
-	case 3:
-		return 10
+	const object, spec, field, subfield = 1000, 500, 50, 10
+	switch {
+	case len(names) == 0:
+		return typeSize{object, object, spec, subfield}
+	case len(names) == 1 && names[0] == "route":
+		return typeSize{object, field, subfield, 1}
+	case len(names) == 1:
+		return typeSize{object, spec, subfield, 1}
+	case len(names) == 2 && names[1] == "spec":
+		return typeSize{spec, subfield, 1, 1}
+	case len(names) == 2:
+		return typeSize{field, subfield, 1, 1}
+	case len(names) == 3:
+		return typeSize{subfield, 1, 1, 1}
 	}
-	return 1
+	return uniformSize(1)
 }

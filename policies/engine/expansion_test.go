@@ -86,6 +86,23 @@ func TestMembersOfLargeValuesAreSmall(t *testing.T) {
 	}
 }
 
+func TestPartsOfTheInputStaySmallBehindARule(t *testing.T) {
+	t.Parallel()
+	const deny = "\ndeny contains sprintf(\"%v %v %v %v %v\", "
+	for name, text := range map[string]string{
+		"route": "route := input.route" + deny + "[i, b.service, b.namespace, b.port, route.hosts]) if some i, b in route.backends",
+		"set":   "all contains input.route" + deny + "[i, b.service, b.port, r.hosts, r.ports]) if { some r in all; some i, b in r.backends }",
+		"list":  deny + "[r.hosts, r.ports, r.match, r.parents, r.served]) if some r in [input.route]",
+		"else": "route := input.route if false else := input.route if false else := input.route" +
+			deny + "[r.hosts, 1, 2, 3, 4]) if r := route",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			testenv.EqualLines(t, codesOfTenantRule(text))
+		})
+	}
+}
+
 func TestTenantDoesNotCompileAnOversizedRuleOfABrokenLibrary(t *testing.T) {
 	t.Parallel()
 	// The syntax of "with" ends the platform's compile before the estimate.
