@@ -51,8 +51,8 @@ Lines that start with "problem:" give the reason why a route fails closed or not
 missing or has no ready endpoints. For a 404, they name the nearest paths or hosts.
 If --cluster can read only some namespaces, the verdict and these lines come first.
 
-Request header values, cookies, URL queries and bodies can be credentials, so only --show-values and --format test print them.
-The values of other response headers are always printed.`,
+Request header values, cookies, URL queries and bodies can be credentials, so only --show-values and
+--format test print them. The values of other response headers are always printed.`,
 		Example: `  chancery explain manifests/ http://shop.example.com/cart
   chancery explain manifests/ POST https://api.example.com:8443/v1 -H 'x-user: anna'
   chancery explain --client-address 192.0.2.7 --as '{claims: {groups: [admins]}}' https://shop.example.com/admin
