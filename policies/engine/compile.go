@@ -361,7 +361,7 @@ func typeNames(list ...types.Type) string {
 		}
 		name := "any"
 		if union, _ := t.(types.Any); len(union) > 0 {
-			name = strings.ReplaceAll(typeNames(union...), ", ", " or ")
+			name = strings.Join(slices.Compact(strings.Split(typeNames(union...), ", ")), " or ")
 		} else if t != nil {
 			name = t.String()
 			name = name[:strings.IndexAny(name+"<", "<[")] // "array" of "array[string]"
