@@ -10,13 +10,16 @@ package clusterpolicy
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"slices"
 
+	"github.com/agnivade/levenshtein"
 	admission "k8s.io/api/admissionregistration/v1"
 	"k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/listutil"
 )
 
 const kyvernoGroup = "policies.kyverno.io"
@@ -72,6 +75,11 @@ func (b *binding) has(action admission.ValidationAction) bool {
 	return slices.Contains(b.spec.ValidationActions, action)
 }
 
+func (b *binding) hasValidActions() bool {
+	known := []admission.ValidationAction{admission.Deny, admission.Warn, admission.Audit}
+	return len(b.spec.ValidationActions) > 0 && listutil.Subset(b.spec.ValidationActions, known)
+}
+
 // nameOf leaves out the namespace, which kustomize and Argo CD also give to these cluster-scoped objects.
 func nameOf(o *snapshot.Object) string { return o.Kind + "/" + o.Name }
 
@@ -81,6 +89,9 @@ func Load(in *input.Revision) *Set {
 	s.evaluator = evaluator{programs: map[string]program{}, documents: map[*snapshot.Object]map[string]any{}}
 	byName := map[string]*policy{}
 	for _, p := range s.read(kindPolicy) {
+		if p.unknown == "" && len(p.spec.Validations)+len(p.spec.AuditAnnotations) == 0 {
+			p.unknown = nameOf(p.Object) + " is invalid: spec.validations is empty"
+		}
 		s.policies = append(s.policies, p)
 		s.objects[nameOf(p.Object)] = p.Object
 		byName[p.Name] = p
@@ -89,12 +100,16 @@ func Load(in *input.Revision) *Set {
 	for _, o := range fromFiles(in.Snapshot, kindBinding) {
 		b := &binding{Object: o}
 		b.unknown = decodeSpec(o, &b.spec)
+		if b.unknown == "" && !b.hasValidActions() {
+			b.unknown = nameOf(o) + " is invalid: spec.validationActions must list Deny, Warn or Audit"
+		}
 		p := byName[b.spec.PolicyName]
 		if p == nil {
+			s.nameMisspelledPolicy(b)
 			continue
 		}
 		s.objects[nameOf(o)] = o
-		if b.has(admission.Deny) || b.has(admission.Warn) {
+		if b.has(admission.Deny) || b.has(admission.Warn) || b.unknown != "" {
 			b.parameters = parameters.selected(p.spec.ParamKind, b.spec.ParamRef)
 			p.bindings = append(p.bindings, b)
 		}
@@ -108,6 +123,21 @@ func Load(in *input.Revision) *Set {
 		s.mutations = s.read(mutatingKinds...)
 	}
 	return s
+}
+
+// nameMisspelledPolicy makes a policy count as not checked if a binding names no policy of the input, but nearly that one.
+func (s *Set) nameMisspelledPolicy(b *binding) {
+	const maxTypos = 2
+	isNamed := func(o *snapshot.Object) bool { return o.Name == b.spec.PolicyName }
+	for _, p := range s.policies {
+		if levenshtein.ComputeDistance(p.Name, b.spec.PolicyName) > maxTypos {
+			continue
+		}
+		if !slices.ContainsFunc(fromFiles(s.in.Snapshot, kindPolicy), isNamed) { // It can be a policy for Pods.
+			b.unknown = fmt.Sprintf("spec.policyName of %s is %q, which the input lacks", nameOf(b.Object), b.spec.PolicyName)
+			p.bindings = append(p.bindings, b)
+		}
+	}
 }
 
 // IsEmpty reports whether the set has no policy.

@@ -165,6 +165,22 @@ func TestInvalidPolicyIsNamed(t *testing.T) {
 	}
 }
 
+func TestMistakeThatDisablesAPolicyIsNamed(t *testing.T) {
+	t.Parallel()
+	const invalidActions = "info: ValidatingAdmissionPolicyBinding/b is invalid: spec.validationActions must list Deny, Warn or Audit"
+	for _, c := range []struct{ right, wrong, want string }{
+		{"[Deny]", "[deny]", invalidActions},
+		{"validationActions:", "validationAction:", invalidActions},
+		{"validations:", "validation:", "info: ValidatingAdmissionPolicy/p is invalid: spec.validations is empty"},
+		{"policyName: p", "policyName: pp", `info: spec.policyName of ValidatingAdmissionPolicyBinding/b is "pp", which the input lacks`},
+		{"policyName: p", "policyName: from-another-repository", ""},
+		{"[Deny]", "[Audit]", ""},
+	} {
+		policy := strings.Replace(boundPolicy("false", "", ""), c.right, c.wrong, 1)
+		testenv.Same(t, c.wrong, createAll(load(t, "-", policy+route("", "a.test"))), c.want)
+	}
+}
+
 func TestPolicyForOtherKindsIsNotLoaded(t *testing.T) {
 	t.Parallel()
 	forServices := strings.Replace(boundPolicy("false", "", ""), "resources: ['*']", "resources: [services, httproutes/status]", 1)
