@@ -256,6 +256,12 @@ type HeaderValue struct {
 // FromSecret reports whether the header's value is in a Secret.
 func (h HeaderValue) FromSecret() bool { return h.SecretRef != SecretRef{} }
 
+// The wildcards in CORS.OriginRegex. OriginWildcard can span several labels of a host name.
+const (
+	OriginWildcard      = "[^:/]+"
+	OriginLabelWildcard = "[a-z0-9_-]+"
+)
+
 // CORS is a cross-origin policy. Origins are exact, or regular expressions where OriginRegex lists them.
 type CORS struct {
 	Origins       []string `json:"origins,omitempty"`

@@ -11,10 +11,10 @@ import (
 var defaultPorts = map[string]string{"http": ":80", "https": ":443"}
 
 // AddOrigin allows an origin. "*" alone is any origin. In a host, it stands for one or more characters.
-func AddOrigin(c *ir.CORS, origin string) { add(c, origin, "[^:/]+") }
+func AddOrigin(c *ir.CORS, origin string) { add(c, origin, ir.OriginWildcard) }
 
 // AddLabelPattern allows an origin such as "https://pr-*.example.com", whose "*" stands for one or more characters of one label.
-func AddLabelPattern(c *ir.CORS, origin string) { add(c, origin, "[a-z0-9_-]+") }
+func AddLabelPattern(c *ir.CORS, origin string) { add(c, origin, ir.OriginLabelWildcard) }
 
 func add(c *ir.CORS, origin, wildcard string) {
 	// Browsers send an origin in lower case and without the default port.

@@ -77,19 +77,6 @@ func hasCluster(clusters []ir.WeightedCluster, name string) bool {
 	return slices.ContainsFunc(clusters, func(w ir.WeightedCluster) bool { return w.Cluster == name })
 }
 
-// allowsMoreOrigins reports whether the pages of a further site may read responses, as with "Origin: https://other.test".
-func allowsMoreOrigins(was, now *ir.CORS) bool {
-	switch {
-	case now == nil:
-		return false
-	case was == nil:
-		return true
-	case slices.Contains(was.Origins, "*"):
-		return false
-	}
-	return !listutil.Subset(now.Origins, was.Origins) || !listutil.Subset(now.OriginRegex, was.OriginRegex)
-}
-
 // exampleClient returns an address that only the weaker IP rules allow, or "".
 func exampleClient(weakenings []strength.Weakening) (address string) {
 	for _, x := range weakenings {

@@ -126,7 +126,7 @@ func percent(part uint32, whole uint64) string {
 
 // wildcardOrigin returns an origin such as "https://*.example.com" for its regular expression.
 func wildcardOrigin(pattern string) string {
-	return strings.NewReplacer("[^:/]+", "*", "[a-z0-9_-]+", "*", `\.`, ".").Replace(pattern)
+	return strings.NewReplacer(ir.OriginWildcard, "*", ir.OriginLabelWildcard, "*", `\.`, ".").Replace(pattern)
 }
 
 // headerChanges gives each header a setting, because each can come from another policy.
