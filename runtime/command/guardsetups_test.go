@@ -26,6 +26,7 @@ var passingEdits = []passingEdit{
 	{changeOrDelete, "RoutePolicy.spec", "jwt.providers.cacheDuration oidc.idToken.cacheDuration", "the keys come from the same server"},
 	{changeOrDelete, "RoutePolicy.spec", "basicAuth.realm externalAuth.statusOnError", "only a rejected client sees it"},
 	{changeOrDelete, "RoutePolicy.spec", "apiKey.from.prefix", "every value is an error"},
+	{changeOrDelete, "RoutePolicy.spec", "oidc.postLogoutRedirectUrl", "the session has ended before the browser goes there"},
 	{changeOrDelete, "RoutePolicy.spec", "oidc.clientAuthentication", "the same secret goes to the same server"},
 	{"delete", "RoutePolicy.spec", "skipAuthenticationFrom skipGuards optionalGuards localRateLimit.skipFrom", "stricter: an exemption ends"},
 	{"delete", "RoutePolicy.spec", "restrictedPaths.ipAllow", "stricter: the paths admit no client"},
