@@ -157,6 +157,13 @@ func TestTenantsByPathNamesARouteThatWouldTakeOtherRequests(t *testing.T) {
 	expectCommand(t, input, "tenants --by-path -", 1, "Ingress/default/r0: gains requests for www.x.test")
 }
 
+func TestTenantsNamesTheRoutesThatAnExistingTenantRejects(t *testing.T) {
+	t.Parallel()
+	existing := objecttest.Manifest("Tenant", "/a", "owner: o, namespaces: [a], hosts: [www.x.test]")
+	input := sharedPlatform() + existing + teamRoutes([]string{"a www.x.test /", "b www.x.test /blog"})
+	expectCommand(t, input, "tenants --by-path -", 0, "0 Tenants", "no printed Tenant covers HTTPRoute/b/")
+}
+
 func TestTenantsByPathSuggestsWarnOnlyWithoutIsolation(t *testing.T) {
 	t.Parallel()
 	input := sharedPlatform() + teamRoutes([]string{"a www.x.test /", "b www.x.test /shop"})

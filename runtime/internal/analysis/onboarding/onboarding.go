@@ -83,6 +83,7 @@ func Propose(r *translators.Result, s *settings.Settings, byPath bool) *Proposal
 	}
 	p.warnAboutDividedHosts(r.Snapshot)
 	p.warnAboutSharedGateways(r)
+	p.warnAboutRejectedRoutes(r)
 	return p
 }
 
@@ -235,6 +236,23 @@ func (t *Tenant) sortGrants() {
 	slices.Sort(s.Ports)
 	slices.Sort(s.Except)
 	slices.SortFunc(s.Paths, comparePaths)
+}
+
+// warnAboutRejectedRoutes names the routes without a Tenant that claim a part of an existing one. They serve nothing, so the
+// proposal grants nothing for them.
+func (p *Proposal) warnAboutRejectedRoutes(r *translators.Result) {
+	var rejected []string
+	for _, d := range r.Diagnostics {
+		isForbidden := d.Severity == snapshot.Error && d.Code.Class == snapshot.Forbidden
+		if isForbidden && d.Object.IsRoute() && p.isUnassigned(d.Object.Namespace) {
+			rejected = append(rejected, d.Object.String())
+		}
+	}
+	if len(rejected) > 0 {
+		slices.Sort(rejected)
+		p.warn("no printed Tenant covers %s, which tenancy already rejects; chancery check has the reasons; "+
+			"to share a host with an existing Tenant, write paths and except by hand", abbreviate.List(slices.Compact(rejected), ", ", maxNames))
+	}
 }
 
 // warnAboutDividedHosts explains the effects of paths and exceptions.
