@@ -50,6 +50,8 @@ func (t *translation) errorPage(f *sdk.Field) object {
 		if t.oneOf(match.At("type"), "Value", "Range") == "Range" {
 			first, _ = match.At("range", "start").Int()
 			last, _ = match.At("range", "end").Int()
+		} else {
+			match.At("range").Ignore() // The type selects the condition.
 		}
 		codes = append(codes, t.statusRange(match, first, last, 400)...)
 	}

@@ -89,6 +89,11 @@ func TestTrafficSettings(t *testing.T) {
 			want:    "{errorPages: null}",
 			reports: "warning responseOverride[0]",
 		},
+		{
+			name: "error page with an unused range",
+			spec: "responseOverride: [{match: {statusCodes: [{value: 500, range: {start: 400, end: 499}}]}, response: {body: {inline: a}}}]",
+			want: "{errorPages: [{codes: [500]}]}",
+		},
 		{name: "Backend", spec: "targetRef: {group: gateway.envoyproxy.io, kind: Backend, name: db}", reports: "warning targetRef.kind"},
 		{name: "TCPRoute", spec: "targetRef: {kind: TCPRoute, name: db}", reports: "warning targetRef.kind"},
 		{
