@@ -144,14 +144,29 @@ func TestNoStatementRunsForAllPairs(t *testing.T) {
 			t.Parallel()
 			few, many := s.counts(t, binary, covdata, small), s.counts(t, binary, covdata, large)
 			for block, n := range many {
-				// Sorting is cheaper for the small input, whose names are almost in order.
-				sorts := strings.Contains(block, "/snapshot/ref.go:")
-				if n > large*large/3 && few[block] > 0 && n > 3*large/small*few[block] && !sorts {
+				if n > large*large/3 && few[block] > 0 && n > 3*large/small*few[block] && !isOfSmallSort(t, block) {
 					t.Errorf("%s runs %d times for %d hosts, and %d times for %d", block, few[block], small, n, large)
 				}
 			}
 		})
 	}
+}
+
+// isOfSmallSort reports whether a block is a comparison of a sort that has less to do for the small input. Its names are almost in
+// order, and each of its hosts gets its own virtual host, whose routes are in order.
+func isOfSmallSort(t *testing.T, block string) bool {
+	t.Helper()
+	const pack = "translators/internal/pass/layout/pack.go"
+	_, position, isInPack := strings.Cut(block, pack+":")
+	if !isInPack {
+		return strings.Contains(block, "/snapshot/ref.go:")
+	}
+	source, err := os.ReadFile("../../../../" + pack)
+	if err != nil {
+		t.Fatal(err)
+	}
+	before, _, _ := strings.Cut(string(source), "slices.SortStableFunc(own,")
+	return strings.HasPrefix(position, fmt.Sprint(strings.Count(before, "\n")+1, "."))
 }
 
 // counts returns how often each block of statements runs.
