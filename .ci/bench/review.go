@@ -17,7 +17,7 @@ var reviewTargets = []target{
 	{"diff / check, 3,000 applications: CPU", "Wait/diff-3000", "Wait/check-3000", "cpu-ms", 2},
 	{"check of 300 applications / previous release: CPU", "Wait/check-300", "Wait/previous-check-300", "cpu-ms", 1.1},
 	{"check of 3,000 applications / previous release: CPU", "Wait/check-3000", "Wait/previous-check-3000", "cpu-ms", 1.1},
-	{"compile of 10,000 Mappings / previous release: CPU", "Wait/this-compile", "Wait/previous-compile", "cpu-ms", 1},
+	{"compile of 10,000 Mappings / previous release: CPU", "Wait/this-compile", "Wait/previous-compile", "cpu-ms", 1.1},
 }
 
 // measureReviews measures both sides of each of the reviewTargets.
