@@ -100,6 +100,7 @@ func (s suite) goTests(patterns, flags []string) (commands [][]string) {
 		}
 		kept = slices.DeleteFunc(kept, func(dir string) bool { return slices.Contains(sampled, dir) })
 		commands = append(commands, slices.Concat(keeping, []string{"-run", exactly(tests)}, flags, sampled))
+		flags = append([]string{"-skip", exactly(longTests)}, flags...)
 	}
 	if kept != nil {
 		commands = append(commands, slices.Concat(keeping, flags, kept))

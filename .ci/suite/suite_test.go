@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -71,6 +72,35 @@ func TestSamplesMoveTestsToTheIntegrationSuite(t *testing.T) {
 		got := len(sampled) + len(tests(suite{name: integration, wholeTree: true}))
 		if want := len(named) + len(tests(suite{name: integration})); got != want {
 			t.Errorf("both suites have %d tests of %s, want %d", got, dir, want)
+		}
+	}
+}
+
+func TestLongTestsAndCostlyPackagesExist(t *testing.T) {
+	for _, dir := range costlyPackages {
+		if len(must(suite{name: quick}.tests("../..", dir))) == 0 {
+			t.Errorf("%s has no quick tests", dir)
+		}
+	}
+	found := map[string]int{}
+	err := filepath.WalkDir("../..", func(dir string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.IsDir() {
+			return err
+		}
+		if name := entry.Name(); name == "testdata" || (name != ".." && strings.HasPrefix(name, ".")) {
+			return fs.SkipDir
+		}
+		for _, test := range must(readTestFiles(dir)).tests {
+			found[test]++
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, test := range longTests {
+		if found[test] != 1 {
+			t.Errorf("%d tests have the name %s, want 1", found[test], test)
 		}
 	}
 }
