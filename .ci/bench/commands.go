@@ -30,7 +30,9 @@ func (r *results) measureCommands() {
 			r.measure("compile-release", *release, "compile", *input, "-o", out)
 		}
 	}
-	r.measure("compile-100000", *binary, "compile", *largeInput, "-o", out)
+	for range min(*runs, 3) { // Each takes up to a minute.
+		r.measure("compile-100000", *binary, "compile", *largeInput, "-o", out)
+	}
 }
 
 func (r *results) measure(name, program string, args ...string) {
