@@ -41,7 +41,7 @@ func TestReviewPredictsAdmissionPolicies(t *testing.T) {
 		{name: "overlay", base: overlay, script: moveShop, args: checks, exit: exitErrors, want: []string{"error: " + hostsDenial}},
 		{name: "edit of a violation", base: denyingAll, script: slowRoute, exit: exitErrors, want: []string{"error: " + hostsDenial}},
 		{name: "untouched violation", base: denyingAll, script: "sed -i s,/24,/25, base/office.yaml",
-			want: []string{"Also in the base: 1 warning"}, unwanted: []string{hostsDenial}},
+			want: []string{"Passed. 1 route compared."}, unwanted: []string{hostsDenial, "warning"}},
 		{name: "new policy over a violation", change: denyingAll,
 			want: []string{"warning: " + hostsDenial, "stops a Flux Kustomization", "Changed rules\nadded: ValidatingAdmissionPolicy/hosts\n"}},
 		{name: "Warn", base: hostsPolicy("false", "validationActions: [Warn]"), script: slowRoute, want: []string{"warning: the API server will warn: use the"}},

@@ -32,7 +32,6 @@ func (r *reviewer) addClusterPolicies(old, now *input.Revision) {
 		}
 	}
 	r.report.Warnings = append(warnings, r.report.Warnings...) // The report lists only the first few.
-	r.report.Existing.Warnings += result.OtherWarnings
 
 	edits := map[string]string{}
 	for name := range result.Waived { // A binding, parameter or Namespace can loosen an unchanged policy.

@@ -1,6 +1,8 @@
 package clusterpolicy
 
 import (
+	"cmp"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -44,9 +46,9 @@ type decision struct {
 
 func (d decision) denies() bool { return d.isEnforced && d.fails() }
 
-func (s *Set) decisions(w Write) (all []decision) {
+func (s *Set) decisions(w Write, policies []*policy) (all []decision) {
 	r := request{object: w.Object, old: w.Old, namespace: s.namespaceOf(w.Object)}
-	for _, p := range s.policies {
+	for _, p := range policies {
 		for _, b := range p.bindingsFor(r) {
 			v := s.decide(p, b, r)
 			if mayBeStored := w.Old == nil && !w.IsEdit; mayBeStored && !v.passes() {
@@ -70,7 +72,7 @@ func (s *Set) decisions(w Write) (all []decision) {
 func (s *Set) Predict(writes []Write, allowed []string) []snapshot.Diagnostic {
 	found := findings{allowed: allowed, unchecked: map[uncheckedPolicy][]string{}}
 	for _, w := range writes {
-		for _, d := range s.decisions(w) {
+		for _, d := range s.decisions(w, s.policies) {
 			found.add(w, d)
 		}
 	}
@@ -79,9 +81,8 @@ func (s *Set) Predict(writes []Write, allowed []string) []snapshot.Diagnostic {
 
 // Review is the prediction for a change.
 type Review struct {
-	// Diagnostics are about the objects and policies that the change touches. OtherWarnings counts those that it does not.
-	Diagnostics   []snapshot.Diagnostic
-	OtherWarnings int
+	// Diagnostics are about the objects and policies that the change touches.
+	Diagnostics []snapshot.Diagnostic
 	// Waived has the edited objects that only the base's version of a policy denies, by the policy's name in Objects.
 	Waived map[string][]string
 }
@@ -95,12 +96,18 @@ func (s *Set) Review(base *Set, writes []Write, allowed []string) Review {
 	review := Review{Waived: map[string][]string{}}
 	found := findings{allowed: allowed, unchecked: map[uncheckedPolicy][]string{}}
 	isEdited := s.editedSince(base)
+	touched := slices.DeleteFunc(slices.Clone(s.policies), func(p *policy) bool { return !isEdited[p] && !p.hasOtherParameters(base) })
 	for _, w := range writes {
-		now := s.decisions(w)
+		// The other policies decide as before about an unchanged object, so an edit does not cost policies times routes.
+		policies := touched
+		if w.IsEdit || hashOf(s.namespaceOf(w.Object)) != hashOf(base.namespaceOf(w.Object)) {
+			policies = s.policies
+		}
+		now := s.decisions(w, policies)
 		if len(now) == 0 && !w.IsEdit {
 			continue
 		}
-		old := base.decisions(w)
+		old := base.decisions(w, base.policies)
 		for _, d := range now {
 			// A Namespace or a parameter can change the verdict too.
 			isOld := slices.ContainsFunc(old, func(other decision) bool {
@@ -108,8 +115,6 @@ func (s *Set) Review(base *Set, writes []Write, allowed []string) Review {
 			})
 			if w.IsEdit || isEdited[d.policy] || !isOld {
 				found.add(w, d)
-			} else if d.fails() {
-				review.OtherWarnings++
 			}
 		}
 		for _, d := range old {
@@ -136,6 +141,27 @@ func (s *Set) editedSince(base *Set) map[*policy]bool {
 	}
 	return edited
 }
+
+// hasOtherParameters reports whether the bindings of a policy select other objects, or other versions of them, than in base.
+func (p *policy) hasOtherParameters(base *Set) bool {
+	i := slices.IndexFunc(base.policies, func(old *policy) bool { return old.Ref == p.Ref })
+	return i < 0 || !maps.Equal(p.parameterTexts(), base.policies[i].parameterTexts())
+}
+
+func (p *policy) parameterTexts() map[string]bool {
+	texts := map[string]bool{}
+	for _, b := range p.bindings {
+		for _, parameters := range b.parameters {
+			for _, o := range parameters {
+				texts[string(o.Raw)] = true
+			}
+		}
+	}
+	return texts
+}
+
+// hashOf returns the zero value for nil.
+func hashOf(o *snapshot.Object) snapshot.Hash { return cmp.Or(o, &snapshot.Object{}).Hash }
 
 // findings collects the diagnostics of decisions.
 type findings struct {

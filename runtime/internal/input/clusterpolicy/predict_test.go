@@ -199,3 +199,22 @@ func TestStreamedFileKeepsPoliciesAndParameters(t *testing.T) {
 	testenv.Same(t, "prediction for a file", createAll(load(t, file, "")), "error: wrong")
 	testenv.Same(t, "prediction for a pipe", createAll(load(t, "-", text)), "info: "+lacksParameters)
 }
+
+func TestReviewEvaluatesUnchangedObjectsOnlyForWhatTheEditTouches(t *testing.T) {
+	t.Parallel()
+	const expression = "params.data.zone == 'a' && namespaceObject.metadata.labels.zone == 'a'"
+	site := func(parameter, label string) *Set {
+		return load(t, "-", boundPolicy(expression, byConfigMap, "paramRef: {name: zones, namespace: edge}")+route("", "a.test")+
+			object("v1", "ConfigMap", "name: zones, namespace: edge", "data: {zone: "+parameter+"}")+
+			object("v1", "Namespace", "name: shop, labels: {zone: "+label+"}", ""))
+	}
+	for name, c := range map[string]struct {
+		now     *Set
+		touches int
+	}{"nothing": {site("a", "a"), 0}, "parameter": {site("b", "a"), 1}, "Namespace": {site("a", "b"), 1}} {
+		unchanged := c.now.Manifests()[0]
+		review := c.now.Review(site("a", "a"), []Write{{Object: unchanged, Old: unchanged}}, nil)
+		testenv.Same(t, name+": warnings", len(review.Diagnostics), c.touches)
+		testenv.Same(t, name+": evaluated expressions", len(c.now.evaluator.programs), c.touches)
+	}
+}
