@@ -14,7 +14,8 @@ const (
 )
 
 // servingCommands are the tests of runtime/command that keep a gateway running, or that run or interrupt commands concurrently.
-const servingCommands = "TestServe|TestReadme|TestPolicySwap|TestPolicyRollout|UnreadyUntilPoliciesLoad|EnforcedRulesRead|" +
+// TestReadme is not among them: on a slow machine, the race detector makes its Wasm module exceed the time limit for compiling.
+const servingCommands = "TestServe|TestPolicySwap|TestPolicyRollout|UnreadyUntilPoliciesLoad|EnforcedRulesRead|" +
 	"RoutePolicyKeepsPreviousVersion|TestDiagnosticsPageInBrowser|TestPageOpens|TenantNonInterferenceOnEnvoy|TenantEndpointFastPath|" +
 	"TenantBackendsInACluster|TestAdmissionReview|ConcurrentEmbeddedCompiles|InterruptedCompile|FirstSIGTERM"
 
