@@ -44,3 +44,33 @@ func TestHeldRequestsSurviveEditsThatMergeAndPartVirtualHosts(t *testing.T) {
 		awaitParted(false)
 	})
 }
+
+func TestHeldRequestsSurviveEditsThatExcludeAHost(t *testing.T) {
+	onBothEnvoys(t, func(t *testing.T, args ...string) {
+		s := newBalancedSite(t)
+		defer s.finish()
+		s.base = join(s.base,
+			"{apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {name: c}, spec: {controllerName: chancery.dev/gateway-controller}}\n",
+			v1Object("Gateway", "edge", fmt.Sprintf("gatewayClassName: c, listeners: [{name: https, port: %d, protocol: HTTPS, "+
+				"tls: {certificateRefs: [{name: a}]}}]", s.port)),
+			v1Object("HTTPRoute", "web", "parentRefs: [{name: edge}], rules: [{backendRefs: [{name: a, port: 80}]}, "+
+				"{matches: [{path: {value: /slow}}], backendRefs: [{name: slow, port: 80}]}]"))
+		tenantOf := func(host string) string {
+			return "{apiVersion: chancery.dev/v1alpha1, kind: Tenant, metadata: {name: t}, spec: {owner: t, namespaces: [t], hosts: [" + host + "]}}\n"
+		}
+		awaitMoved := func(host string) {
+			t.Helper()
+			testenv.Eventually(t, host+" has its own virtual host", func() bool {
+				return strings.Contains(s.gateway.envoy("/config_dump?resource=dynamic_route_configs"), `"name": "`+host+`"`)
+			})
+		}
+		s.start(tenantOf("c.test"), args...)
+		s.await("b.test", "b.test", "/", 200)
+		awaitMoved("c.test")
+
+		// The held request's host leaves the virtual host of the routes for all hosts, and another one returns there.
+		s.editInFlight("b.test", "b.test", tenantOf("b.test"))
+		s.expect(map[string]int{"b.test/": 404, "a.test/": 200, "c.test/": 200})
+		awaitMoved("b.test")
+	})
+}
