@@ -18,7 +18,7 @@ PACKAGES ?= ./...
 FUZZTIME ?= 20s
 FUZZ ?= .
 SOAK ?= 10m
-VERSION := 0.18.0-dev
+VERSION := 0.19.0-dev
 # Each version needs the hashes of its wheels in .ci/envoy.
 ENVOY_VERSION := 1.40.2
 OLDEST_ENVOY_VERSION := 1.36.4

@@ -13,7 +13,7 @@ import (
 )
 
 // Version is the release. `make build` sets it by -ldflags.
-var Version = "0.18.0-dev"
+var Version = "0.19.0-dev"
 
 func versionCommand(env *cli.Env) *cobra.Command {
 	var format string

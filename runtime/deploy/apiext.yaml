@@ -114,7 +114,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
       - name: emissary-apiext
-        image: chancery:0.18.0-dev
+        image: chancery:0.19.0-dev
         args: [apiext, emissary-apiext]
         env:
         - name: POD_NAMESPACE
