@@ -66,7 +66,7 @@ func TestRealEnvoySurvivesDisturbedManagers(t *testing.T) {
 			}
 			cancel()
 			clients.Wait()
-			testenv.Same(t, "connections of the unchanged host's client", persistent.connections.Load(), 1)
+			testenv.Same(t, "connections of the unchanged host's client", persistent.connections, 1)
 			testenv.Same(t, "requests that passed the guards", openings.Load(), 0)
 			testenv.Same(t, "reported rejections", rejections, 12)
 			if s.interruptions.Load() == 0 {
@@ -145,7 +145,7 @@ func TestRealEnvoyGetsThePreviousListenerAfterARejectedManager(t *testing.T) {
 		testenv.Same(t, "the unchanged host", steady.get(), "200 0")
 		testenv.Same(t, "the edited host", edited.get(), "200 1")
 	}
-	testenv.Same(t, "connections", steady.connections.Load()+edited.connections.Load(), 2)
+	testenv.Same(t, "connections", steady.connections+edited.connections, 2)
 }
 
 // Draining chains still subscribe to the managers that the older server has removed.

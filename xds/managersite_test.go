@@ -1,7 +1,7 @@
 package xds
 
 import (
-	"context"
+	"bufio"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"slices"
 	"sync"
@@ -196,36 +197,78 @@ func (s *managerSite) await(host, want string) {
 	s.eventually(host+" responds with "+want, func() bool { return c.get() == want })
 }
 
-// siteClient requests one host, and counts its connections.
+// siteClient requests one host, and counts its connections. It is not safe for concurrent use.
+//
+// With keepAlive, it reconnects only after an error or "Connection: close". An http.Transport would also close a healthy connection,
+// if its writing goroutine is still descheduled 50 ms after the response has arrived. That happens on a loaded machine.
 type siteClient struct {
-	client      http.Client
-	url         string
-	connections atomic.Int64
+	address, host string
+	keepAlive     bool
+	connections   int
+	// conn is nil while the client has no connection. responses reads from it.
+	conn      net.Conn
+	responses *bufio.Reader
 }
 
 func (s *managerSite) client(host string, keepAlive bool) *siteClient {
-	c := &siteClient{url: "https://" + host}
-	dial := func(ctx context.Context, network, _ string) (net.Conn, error) {
-		c.connections.Add(1)
-		return new(net.Dialer).DialContext(ctx, network, fmt.Sprint("127.0.0.1:", s.tlsPort))
-	}
-	transport := &http.Transport{DialContext: dial, DisableKeepAlives: !keepAlive, MaxConnsPerHost: 1, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
-	c.client = http.Client{Transport: transport, Timeout: testenv.Timeout}
-	s.t.Cleanup(transport.CloseIdleConnections)
+	c := &siteClient{address: fmt.Sprint("127.0.0.1:", s.tlsPort), host: host, keepAlive: keepAlive}
+	s.t.Cleanup(c.disconnect)
 	return c
 }
 
-// get returns the status and the edition, or an error message.
+// get returns the status and the edition, or an error message. It does not retry, so a connection that Envoy has closed is an error.
 func (c *siteClient) get() string {
-	r, err := c.client.Get(c.url)
+	r, err := c.roundTrip()
 	if err != nil {
+		c.disconnect()
 		return err.Error()
 	}
-	defer r.Body.Close()
-	if _, err := io.Copy(io.Discard, r.Body); err != nil {
-		return err.Error()
+	if r.Close || !c.keepAlive {
+		c.disconnect()
 	}
 	return fmt.Sprint(r.StatusCode, " ", r.Header.Get("Server"))
+}
+
+// roundTrip sends one request, and discards the body of the response.
+func (c *siteClient) roundTrip() (*http.Response, error) {
+	if c.conn == nil {
+		if err := c.connect(); err != nil {
+			return nil, err
+		}
+	}
+	if err := c.conn.SetDeadline(time.Now().Add(testenv.Timeout)); err != nil {
+		return nil, err
+	}
+	request := &http.Request{URL: &url.URL{Host: c.host}, Close: !c.keepAlive}
+	if err := request.Write(c.conn); err != nil {
+		return nil, err
+	}
+	r, err := http.ReadResponse(c.responses, request)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Body.Close()
+	_, err = io.Copy(io.Discard, r.Body)
+	return r, err
+}
+
+func (c *siteClient) connect() error {
+	c.connections++
+	dialer := &net.Dialer{Timeout: testenv.Timeout}
+	conn, err := tls.DialWithDialer(dialer, "tcp", c.address, &tls.Config{ServerName: c.host, InsecureSkipVerify: true})
+	if err != nil {
+		return err
+	}
+	c.conn = conn
+	c.responses = bufio.NewReader(conn)
+	return nil
+}
+
+func (c *siteClient) disconnect() {
+	if c.conn != nil {
+		c.conn.Close()
+		c.conn = nil
+	}
 }
 
 // faultyStream applies the faults of a site to both directions.
