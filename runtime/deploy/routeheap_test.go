@@ -10,7 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
 )
 
-// The cluster has the CRDs of the previous release, whose Tenant lacks maxRouteHeapMiB.
+// The cluster has the CRDs of the previous release.
 func TestCheckNamesTheRoutesAboveTheHeapLimitBeforeAnUpgrade(t *testing.T) {
 	t.Parallel()
 	released := filepath.Dir(previousRelease(t))
@@ -51,7 +51,7 @@ func TestCheckNamesTheRoutesAboveTheHeapLimitBeforeAnUpgrade(t *testing.T) {
 		kubetest.Kubeconfig(t, c.Config()), t.TempDir())
 	runCommand(t, "", check, 1, "CH-TENANT-020", "Ingress/shop/site", "spec.responseHeaders of RoutePolicy/shop/headers")
 
-	t.Log("That CRD stores the field too.")
+	t.Log("The check applies the Tenant's own limit.")
 	client.Apply(tenant(", maxRouteHeapMiB: 100"))
 	runCommand(t, "", check, 1, "(100 MiB plus")
 }

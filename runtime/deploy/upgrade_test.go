@@ -25,9 +25,9 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
 
-// previousRelease returns the binary of 0.17.0. .ci/previous-release puts its chart and CRDs next to it.
+// previousRelease returns the binary of 0.18.0. .ci/previous-release puts its chart and CRDs next to it.
 func previousRelease(t testing.TB) string {
-	return kubetest.Program(t, "chancery", "chancery-8d451205")
+	return kubetest.Program(t, "chancery", "chancery-bcebcfb0")
 }
 
 // upgradedSite has a route without a guard, and one that rejects the test's client.
@@ -198,7 +198,7 @@ func (u *upgradeCluster) podSpec(name string) corev1.PodSpec {
 
 // programOf returns the binary of the pod's image, which is empty for this version.
 func (u *upgradeCluster) programOf(spec corev1.PodSpec) string {
-	if strings.Contains(spec.Containers[0].Image, ":0.17.0") {
+	if strings.Contains(spec.Containers[0].Image, ":0.18.0") {
 		return previousRelease(u.t)
 	}
 	return ""

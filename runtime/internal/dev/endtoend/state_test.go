@@ -77,6 +77,8 @@ var releasedVersions = []releasedVersion{
 	{16, "d5bc93fa", nil},
 	// The Tenant through which a RoutePolicy selected this route is deleted.
 	{17, "8d451205", map[string]int{"bank.test/bank": http.StatusServiceUnavailable}},
+	// A guarded UDPRoute is renamed. No HTTP request reaches it, so serve checks its diagnostic.
+	{18, "bcebcfb0", nil},
 }
 
 // releaseOf returns the version 0.MINOR.0.
@@ -217,6 +219,11 @@ func (s *releasedState) serve(envoy, subcommand string) (string, []string) {
 		testenv.Eventually(t, target, func() bool {
 			a, _ := sendRequest(t, http.MethodGet, "http://"+address+"/"+path, cmp.Or(name, address), nil)
 			return a.status == want
+		})
+	}
+	if s.release.minor >= 18 {
+		testenv.Eventually(t, "the successor of the lost UDPRoute is closed", func() bool {
+			return strings.Contains(log.String(), "UDPRoute/default/dns no longer exists, so the connections that the policy guarded there are closed")
 		})
 	}
 	if s.release.minor >= 2 {
