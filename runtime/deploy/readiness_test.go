@@ -13,7 +13,7 @@ metadata:
   namespace: chancery
   labels: {chancery.dev/replica: ""}
   annotations:
-    chancery.dev/replica: '{"name": "old", "ambassadorId": "default", "version": "0.17.0", "renewed": "2999-01-01T00:00:00Z", "ready": true, "configHash": "a"}'
+    chancery.dev/replica: '{"name": "old", "ambassadorId": "default", "version": "0.18.0", "renewed": "2999-01-01T00:00:00Z", "ready": true, "configHash": "a"}'
 `
 
 func TestErrorWithoutListenersBlocksReadinessOnlyIfAPeerServes(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 )
 
 // oldestPodVersion is the oldest release whose pods this one can inspect and replace.
-const oldestPodVersion = "0.17.0"
+const oldestPodVersion = "0.18.0"
 
 // noteOutdatedPod reports the first replica that is older than oldestPodVersion.
 func noteOutdatedPod(w io.Writer, members []replicas.Member) {

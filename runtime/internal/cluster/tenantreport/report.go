@@ -43,11 +43,7 @@ type Report struct {
 	Platform map[string][]string `json:"platform,omitempty"`
 	View     `json:",inline"`
 
-	PolicyResults `json:",inline"`
-}
-
-// PolicyResults are those for the objects of the report's namespace. The CRD of 0.17 rejects these fields.
-type PolicyResults struct {
+	// Findings are those for the objects of the report's namespace.
 	Findings []Finding `json:"findings,omitempty"`
 	// TotalFindings includes those that Findings leaves out.
 	TotalFindings int `json:"totalFindings,omitempty"`
@@ -64,7 +60,7 @@ type Finding struct {
 	Expires string `json:"expires,omitempty"`
 }
 
-// View is the part of a report that package teamview computes. The CRD of 0.13 rejects these fields.
+// View is the part of a report that package teamview computes.
 type View struct {
 	Gateways       []Gateway `json:"gateways,omitempty"`
 	IngressClasses []string  `json:"ingressClasses,omitempty"`

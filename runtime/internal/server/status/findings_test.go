@@ -2,15 +2,9 @@ package status
 
 import (
 	"fmt"
-	"log/slog"
 	"strings"
 	"testing"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-
-	"github.com/chancery-gateway/chancery/runtime/internal/cluster/tenantreport"
-	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
@@ -51,33 +45,6 @@ func TestTenantReportListsTheFindingsOfItsOwnNamespace(t *testing.T) {
 	testenv.Same(t, "the listed findings", len(shop.Findings), 50)
 	testenv.Same(t, "the total", shop.TotalFindings, 65)
 	testenv.Same(t, "the first result", shop.Findings[0].Result, "denied")
-}
-
-func TestTenantReportKeepsItsViewWithACRDThatLacksFindings(t *testing.T) {
-	t.Parallel()
-	config := kubetest.Dedicated(t).Config() // The test changes a CRD.
-	client := kubetest.NewClient(t, config)
-	oldCRD := kubetest.Objects(t, tenantreport.Definition)[0]
-	version := oldCRD.Object["spec"].(map[string]any)["versions"].([]any)[0].(map[string]any)
-	for _, field := range []string{"findings", "totalFindings"} {
-		unstructured.RemoveNestedField(version, "schema", "openAPIV3Schema", "properties", field)
-	}
-	client.Apply(toJSON(oldCRD.Object))
-	client.Apply(teamNamespace("shop"))
-	c := newTeams(t)
-	c.addTeam("shop", "")
-	c.put(denyNamed("a", ""), application("shop", "a", "/"))
-	w, err := New(Options{Config: config, ID: "default", Namespace: "default", Log: slog.New(slog.NewTextHandler(t.Output(), nil))})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := w.syncTenantReports(t.Context(), c.reports()); err != nil {
-		t.Fatal(err)
-	}
-	list, err := client.Resource(tenantreport.Resource).List(t.Context(), metav1.ListOptions{})
-	if err != nil || !strings.Contains(toJSON(list.Items), `"policies":["a"]`) {
-		t.Errorf("got %v, %v; want a report with its policies", list, err)
-	}
 }
 
 func TestRouteWithoutATenantGetsAnEventForALostSharedHost(t *testing.T) {

@@ -20,7 +20,6 @@ import (
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/classes"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
-	"github.com/chancery-gateway/chancery/runtime/internal/cluster/tenantreport"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/delay"
 )
@@ -212,9 +211,6 @@ func syncReports[T any](ctx context.Context, w *Writer, kind string, resource sc
 		if !exists || toJSON(stored) != toJSON(report) {
 			applyErr := applyReport(ctx, client.Namespace(namespace), resource.GroupVersion().WithKind(kind), name, report)
 			err = errors.Join(err, applyErr)
-			if kind == tenantreport.Kind && isUndeclaredField(applyErr) { // The other reports would fail too.
-				return err
-			}
 		}
 	}
 	return err

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
@@ -73,41 +72,11 @@ func (w *Writer) writeTenantReports(ctx context.Context) {
 			continue
 		}
 		last, synced = wanted, time.Now()
-		if err := w.syncTenantReports(ctx, wanted); err != nil && len(wanted) > 0 && ctx.Err() == nil {
+		err := syncReports(ctx, w, tenantreport.Kind, tenantreport.Resource, wanted)
+		if err != nil && len(wanted) > 0 && ctx.Err() == nil {
 			w.options.Log.Warn("cannot write TenantReports", "error", err)
 		}
 	}
-}
-
-// syncTenantReports leaves out the fields that an old CRD rejects. Each call tries them first, and so finds an upgraded CRD.
-func (w *Writer) syncTenantReports(ctx context.Context, wanted map[string]tenantreport.Report) error {
-	err := syncReports(ctx, w, tenantreport.Kind, tenantreport.Resource, wanted)
-	for _, drop := range newestFieldsFirst {
-		if !isUndeclaredField(err) {
-			break
-		}
-		reduced := make(map[string]tenantreport.Report, len(wanted))
-		for namespace, r := range wanted {
-			drop(&r)
-			reduced[namespace] = r
-		}
-		if !reflect.DeepEqual(reduced, wanted) { // The same reports would be rejected again.
-			err = syncReports(ctx, w, tenantreport.Kind, tenantreport.Resource, reduced)
-		}
-		wanted = reduced
-	}
-	return err
-}
-
-// newestFieldsFirst removes the fields that each earlier version of the CRD lacks.
-var newestFieldsFirst = []func(*tenantreport.Report){
-	func(r *tenantreport.Report) { r.PolicyResults = tenantreport.PolicyResults{} },
-	func(r *tenantreport.Report) { r.View = tenantreport.View{} },
-}
-
-// isUndeclaredField reports whether server-side apply has rejected a field that the CRD lacks. That error has no reason of its own.
-func isUndeclaredField(err error) bool {
-	return err != nil && strings.Contains(err.Error(), "field not declared in schema")
 }
 
 // gatewayAddresses returns the addresses for the status of each Gateway, or nil if there are no tenants. isPending means that a

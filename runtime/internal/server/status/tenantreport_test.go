@@ -13,7 +13,6 @@ import (
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/teamview"
@@ -295,14 +294,9 @@ func (c writeCounter) take() map[string]int {
 func TestTenantReportWritesAmong3000Applications(t *testing.T) {
 	t.Parallel()
 	const teamCount, applications = 100, 30
-	config := kubetest.Dedicated(t).Config() // The test changes a CRD.
+	config := kubetest.Dedicated(t).Config() // The test counts all reports of the cluster.
 	client := kubetest.NewClient(t, config)
-	oldCRD := kubetest.Objects(t, tenantreport.Definition)[0]
-	version := oldCRD.Object["spec"].(map[string]any)["versions"].([]any)[0].(map[string]any)
-	for _, field := range []string{"gateways", "ingressClasses", "inherited", "policies"} {
-		unstructured.RemoveNestedField(version, "schema", "openAPIV3Schema", "properties", field)
-	}
-	client.Apply(toJSON(oldCRD.Object))
+	client.Apply(string(tenantreport.Definition))
 	c := newTeams(t)
 	onceEach := map[string]int{}
 	for i := range teamCount {
@@ -314,7 +308,6 @@ func TestTenantReportWritesAmong3000Applications(t *testing.T) {
 			c.put(application(team, fmt.Sprint("app-", j), fmt.Sprint("/", j)))
 		}
 	}
-	c.put(forAllTeams("defaults", "timeouts: {request: 15s}"))
 	writes := writeCounter{mu: &sync.Mutex{}, counts: map[string]int{}}
 	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return writeCounter{next, writes.mu, writes.counts} })
 	w, err := New(Options{Config: config, ID: "default", Namespace: "default", PlatformNamespaces: []string{"default"}, Log: slog.New(slog.NewTextHandler(t.Output(), nil))})
@@ -329,9 +322,9 @@ func TestTenantReportWritesAmong3000Applications(t *testing.T) {
 		})
 	}
 
-	t.Log("With the old CRD, a round has one rejected request, and writes only the changed reports.")
-	for _, want := range []int{teamCount + 1, 1} {
-		if err := w.syncTenantReports(t.Context(), c.reports()); err != nil {
+	t.Log("A round writes only the changed reports.")
+	for _, want := range []int{teamCount, 0} {
+		if err := syncReports(t.Context(), w, tenantreport.Kind, tenantreport.Resource, c.reports()); err != nil {
 			t.Fatal(err)
 		}
 		requests := 0
@@ -344,13 +337,9 @@ func TestTenantReportWritesAmong3000Applications(t *testing.T) {
 	}
 	awaitReports(teamCount, `"HTTPRoute":30`)
 
-	t.Log("The upgraded CRD gets the new fields.")
-	client.Apply(string(tenantreport.Definition))
-	probe := kubetest.Objects(t, []byte("{apiVersion: reports.chancery.dev/v1alpha1, kind: TenantReport, metadata: {name: probe, namespace: default}, policies: [a]}"))[0]
-	testenv.Eventually(t, "the API server uses the new schema", func() bool {
-		_, err := client.TryApply(probe)
-		return err == nil
-	})
+	t.Log("The writer's first round adds a platform's new setting.")
+	c.put(forAllTeams("defaults", "timeouts: {request: 15s}"))
+	c.reports()
 	w.Observe(c.observe())
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
