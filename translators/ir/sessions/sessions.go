@@ -3,7 +3,7 @@
 // Envoy's cookie, the pod cookie, holds one endpoint. Envoy selects a weighted cluster before it reads that, so a second cookie,
 // the backend cookie, identifies the session's backend.
 //
-// New sessions get the cookie names of 0.11.0, whose pods serve the same clients during an upgrade. Most of those names change
+// Every release gives a session the same cookie names, because clients keep them across upgrades. Most of those names change
 // with a route's backends, so a route also continues the sessions that have an earlier name.
 package sessions
 

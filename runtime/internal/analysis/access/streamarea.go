@@ -10,8 +10,8 @@ import (
 	"github.com/chancery-gateway/chancery/translators/simulator"
 )
 
-// The Area of a TCP chain has a socket with streamScheme, its server names as hosts, and a rule for each route. Version 0.4.0 reads
-// such an area as one of HTTP routes that no request reaches.
+// The Area of a TCP chain has a socket with streamScheme, its server names as hosts, and a rule for each route. Lost targets are
+// stored with their areas, so the schemes must not change.
 
 const (
 	streamScheme = "tcp"

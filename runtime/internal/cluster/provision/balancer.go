@@ -7,8 +7,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/balancer"
 )
 
-// defaultPolicyAnnotation is "true" on a main Service whose externalTrafficPolicy the user has not chosen. It is no field of
-// overridesAnnotation, because the pods of the last release reject unknown fields there.
+// defaultPolicyAnnotation is "true" on a main Service whose externalTrafficPolicy the user has not chosen. It is not a field of
+// overridesAnnotation, because running pods reject unknown fields there during a rollout.
 const defaultPolicyAnnotation = "chancery.dev/default-traffic-policy"
 
 // adaptedTo returns a copy of the template without the inherited settings that would defeat the annotations of a Gateway's Service.

@@ -165,7 +165,7 @@ func TestSessionsOfSecondRuleSurviveEdits(t *testing.T) {
 		s.serve(canary, "")
 		returned("the next canary starts")
 
-		// 0.11.0 reads these cookies. A visit to /v2 must neither replace them nor keep the client from the canary.
+		// The previous release reads these cookies. A visit to /v2 must neither replace them nor keep the client from the canary.
 		s.rollOut(90, "")
 		testenv.Eventually(t, "a client of /v2 reaches the canary of /api", func() bool {
 			client = stickyClient{}
@@ -173,7 +173,7 @@ func TestSessionsOfSecondRuleSurviveEdits(t *testing.T) {
 			return strings.HasPrefix(s.visit(client, "/api"), "api-next")
 		})
 		if client["s-8f22935e"] == "" || !strings.HasPrefix(client["s-8f22935e-backend"], "8f9dc2a62ae51cc2") {
-			t.Errorf("0.11.0 cannot continue the session %v", client)
+			t.Errorf("the previous release cannot continue the session %v", client)
 		}
 	})
 }

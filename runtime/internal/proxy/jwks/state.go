@@ -15,7 +15,7 @@ var stateFormat = statefile.Format{Name: "JWT keys", Version: 1, Layout: statefi
 
 type storedState struct {
 	Sets map[string]storedKeys `json:"sets"`
-	// Documents are apart from Sets, which 0.7.0 reads as keys.
+	// Documents are the discovery documents of issuers. Sets has only keys.
 	Documents map[string]storedKeys `json:"documents,omitempty"`
 }
 

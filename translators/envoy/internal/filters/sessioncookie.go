@@ -130,7 +130,7 @@ const (
 	// beforeSplit ends the owner's backend cookie while all routes to its only backend share the session.
 	beforeSplit = "-all"
 	// plainBackendCookie matches a value with only a clusterValue. Such a session stays apart from those of other groups, because
-	// a pod of 0.11.0 would separate them again.
+	// the pods of the previous release would separate them again during a rollout.
 	plainBackendCookie = "-backend=[0-9a-f]+(;.*)?"
 )
 
@@ -150,7 +150,7 @@ func (s sessionRoute) backendValue(target ir.WeightedCluster) string {
 	return value + beforeSplit
 }
 
-// clusterValue starts each backend cookie. It is the part that 0.11.0 reads and writes.
+// clusterValue starts each backend cookie. It must not change, because clients keep their cookies across upgrades.
 func (s sessionRoute) clusterValue(target ir.WeightedCluster) string {
 	return guards.ShortHash(s.session.Cookie, target.Cluster)[:16]
 }
