@@ -1,4 +1,6 @@
-// Command generate writes crds.yaml and install.yaml. For crds.yaml, controller-gen derives the v3alpha1 schemas from the Go types.
+// Command generate writes crds.yaml and install.yaml, or with -schemas the JSON Schemas of a release.
+//
+// For crds.yaml, controller-gen derives the v3alpha1 schemas from the Go types.
 // This program adds the parts that markers cannot express: the older versions, and the preservation of unknown fields.
 //
 // The CRDs have no CEL rules. Each would reject objects that Emissary's CRDs accept, so a cluster could not migrate without edits.
@@ -35,10 +37,16 @@ var noV1, noV2 = []string{"Host", "Listener"}, []string{"Listener"}
 
 func main() {
 	if len(os.Args) != 3 {
-		fmt.Fprintln(os.Stderr, "usage: generate CRDS INSTALL")
+		fmt.Fprintln(os.Stderr, "usage: generate CRDS INSTALL, or generate -schemas DIRECTORY")
 		os.Exit(2)
 	}
-	if err := errors.Join(definitions(os.Args[1]), manifest(os.Args[2])); err != nil {
+	var err error
+	if os.Args[1] == "-schemas" {
+		err = writeSchemas(os.Args[2])
+	} else {
+		err = errors.Join(definitions(os.Args[1]), manifest(os.Args[2]))
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "generate:", err)
 		os.Exit(1)
 	}

@@ -48,21 +48,9 @@ func (l *Loader) bundledModules(ctx context.Context, s *settings.Settings, other
 	return append(needed, Module{"ingress-nginx", l.findBundled(ctx, "ingress-nginx.wasm"), config}), nil
 }
 
-// hasOwnSource reports whether a Translator loads another build of a bundled Wasm module, such as a fork in a registry.
+// hasOwnSource reports whether either side loads another build of a bundled Wasm module.
 func hasOwnSource(name string, s *settings.Settings, sides []*input.Revision) bool {
-	for _, side := range sides {
-		for _, namespace := range s.PlatformNamespaces() {
-			o := side.Get(modules.KindTranslator, namespace, name)
-			if o == nil {
-				continue
-			}
-			file := filepath.Clean(cmp.Or(references.Names(o, "source.file")...))
-			if !strings.HasPrefix(file, podinput.ImageModules+"/") {
-				return true
-			}
-		}
-	}
-	return false
+	return slices.ContainsFunc(sides, func(side *input.Revision) bool { return modules.HasOwnSource(name, s, side.Snapshot) })
 }
 
 // envoyGatewayConfig returns the grant of a file, which can be "", with placeholders for the client IDs that Envoy Gateway gets from

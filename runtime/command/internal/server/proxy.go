@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"k8s.io/client-go/dynamic"
@@ -63,7 +64,7 @@ func (srv *process) issueFleetCertificates(ctx context.Context, config *rest.Con
 	if err != nil {
 		return nil, cli.Failure("create the Kubernetes client: %w", err)
 	}
-	certificates := issuer.New(client, namespace, name, g.Log)
+	certificates := issuer.New(client, namespace, name, time.Now, g.Log)
 	g.FleetTLS = certificates.ServerTLS
 	return cli.RunUntilStopped(ctx, certificates.Run), nil
 }

@@ -39,14 +39,14 @@ type Issuer struct {
 	publishedAt time.Time
 }
 
-// New returns an issuer for the control plane behind a Service.
-func New(client dynamic.Interface, namespace, service string, log *slog.Logger) *Issuer {
+// New returns an issuer for the control plane behind a Service. now is its clock.
+func New(client dynamic.Interface, namespace, service string, now func() time.Time, log *slog.Logger) *Issuer {
 	i := &Issuer{client: secretdata.Secret{Client: client, Namespace: namespace, Name: service + "-client"}}
 	i.authority = &webhook.Authority{
-		Client: client, Namespace: namespace, Name: service + "-ca", Log: log, Now: time.Now,
+		Client: client, Namespace: namespace, Name: service + "-ca", Log: log, Now: now,
 		Hosts: []string{service + "." + namespace + ".svc", "localhost", "127.0.0.1"},
 		Known: func(bundle []byte) bool {
-			return bytes.Equal(bundle, i.published) && i.authority.Now().Sub(i.publishedAt) >= volumeDelay
+			return bytes.Equal(bundle, i.published) && now().Sub(i.publishedAt) >= volumeDelay
 		},
 	}
 	return i
@@ -56,7 +56,7 @@ func New(client dynamic.Interface, namespace, service string, log *slog.Logger) 
 func (i *Issuer) Run(ctx context.Context) {
 	for {
 		pause := 10 * time.Second
-		if err := i.refresh(ctx); err != nil && ctx.Err() == nil {
+		if err := i.Refresh(ctx); err != nil && ctx.Err() == nil {
 			i.authority.Log.Warn("cannot update the fleet's certificates; retrying", "error", err)
 			pause = 2 * time.Second
 		}
@@ -66,7 +66,8 @@ func (i *Issuer) Run(ctx context.Context) {
 	}
 }
 
-func (i *Issuer) refresh(ctx context.Context) error {
+// Refresh creates or renews the certificates once.
+func (i *Issuer) Refresh(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	if err := i.authority.Refresh(ctx); err != nil {

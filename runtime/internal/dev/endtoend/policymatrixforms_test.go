@@ -1,4 +1,4 @@
-package policymatrix
+package endtoend
 
 import (
 	"cmp"
@@ -80,8 +80,8 @@ func (r traits) defaults() string {
 		opt("default_label_domain: ambassador, default_labels: {ambassador: {defaults: [{remote_address: {key: remote_address}}]}}", r.rateLimited)+"}")
 }
 
-// routePolicy attaches settings to the Gateway API route shop/x.
-func routePolicy(kind, settings string) string {
+// settingsPolicy attaches settings to the Gateway API route shop/x.
+func settingsPolicy(kind, settings string) string {
 	return doc(chanceryV1, "RoutePolicy", "shop/settings", "targetRefs: [{group: gateway.networking.k8s.io, kind: "+kind+", name: x}], "+settings)
 }
 
@@ -94,7 +94,7 @@ func (r traits) gatewayRoute(kind, listener, rule string) string {
 	return doc(gatewayV1, kind, r.id(), spec) +
 		opt(doc(gatewayV1, "BackendTLSPolicy", "shop/tls", "targetRefs: [{group: '', kind: Service, name: web}], "+
 			"validation: {hostname: shop.test, wellKnownCACertificates: System}"), r.upstreamTLS) +
-		opt(routePolicy(kind, "globalRateLimit: {descriptors: [{entries: [{clientAddress: true}]}]}"), r.rateLimited)
+		opt(settingsPolicy(kind, "globalRateLimit: {descriptors: [{entries: [{clientAddress: true}]}]}"), r.rateLimited)
 }
 
 // appProtocolBackend returns the backend's name, and its Service if that asks for TLS with appProtocol.
@@ -150,7 +150,7 @@ var routeForms = map[string]func(traits) string{
 	},
 	"GRPCRoute": func(r traits) string {
 		return r.gatewayRoute("GRPCRoute", "http"+opt("s", r.https), opt(", matches: [{headers: [{type: RegularExpression, name: h, value: %q}]}]", r.regex)) +
-			opt(routePolicy("GRPCRoute", "timeouts: {request: %dms}"), r.timeout) + opt(routePolicy("GRPCRoute", "retry: {attempts: %d}"), r.retries)
+			opt(settingsPolicy("GRPCRoute", "timeouts: {request: %dms}"), r.timeout) + opt(settingsPolicy("GRPCRoute", "retry: {attempts: %d}"), r.retries)
 	},
 	"TLSRoute": func(r traits) string { return r.gatewayRoute("TLSRoute", "tls", "") },
 	"TCPRoute": func(r traits) string { return r.gatewayRoute("TCPRoute", "tcp", "") },

@@ -1,4 +1,4 @@
-package running_test
+package command
 
 import (
 	"bytes"
@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chancery-gateway/chancery/runtime/command"
 	"github.com/chancery-gateway/chancery/runtime/internal/dev/gatewaytest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
@@ -37,7 +36,7 @@ func dumpOf(t *testing.T, envoy string, flags ...string) (dump string, s site, a
 	s = newSite(t, p[3], p[4], startIssuer(t))
 	serve := gatewaytest.Ports{Health: p[0], Admin: p[1], Ready: p[2]}.Args([]string{"serve", s.file(t)},
 		slices.Concat([]string{"--envoy", envoy, "--validator=false", "--state-dir", t.TempDir()}, flags)...)
-	process := gatewaytest.Run(t, command.Run, serve, io.Discard, &gatewaytest.Log{})
+	process := gatewaytest.Run(t, Run, serve, io.Discard, &gatewaytest.Log{})
 	defer process.Stop()
 	gatewaytest.AwaitReady(t, p[0])
 	args = slices.Concat([]string{"--bind-address", "127.0.0.1", "--health-port", fmt.Sprint(p[0])}, flags)
@@ -50,7 +49,7 @@ func dumpOf(t *testing.T, envoy string, flags ...string) (dump string, s site, a
 		if !strings.Contains(dump, "/logout") || strings.Count(dump, "/chancery.remote") < 2 {
 			return false
 		}
-		_, stdout, stderr := run(t, dump, slices.Concat([]string{"diff", "--running", "-", path}, args)...)
+		_, stdout, stderr := runWithoutEnvoy(t, dump, slices.Concat([]string{"diff", "--running", "-", path}, args)...)
 		out = stdout + stderr
 		return strings.HasPrefix(stdout, "There is no difference.")
 	})
@@ -122,7 +121,7 @@ func TestAnUnusableFileIsAnErrorThatQuotesNothing(t *testing.T) {
 		"no route configs": {withoutSection(t, dump, "RoutesConfigDump"), "refers to a RouteConfiguration"},
 		"no clusters":      {withoutSection(t, dump, "ClustersConfigDump"), "refers to a Cluster"},
 	} {
-		code, out, errs := run(t, c.content, "diff", "--running", "-", path)
+		code, out, errs := runWithoutEnvoy(t, c.content, "diff", "--running", "-", path)
 		errs = strings.Join(strings.Fields(errs), " ")
 		if code != 2 || out != "" || !strings.Contains(errs, "standard input") || !strings.Contains(errs, c.reason) || strings.Contains(errs, "s3cret") {
 			t.Errorf("%s: got exit code %d, want 2 and %q:\n%s%s", name, code, c.reason, out, errs)
@@ -139,7 +138,7 @@ func TestUsageErrors(t *testing.T) {
 		"--running - --access site.yaml":   "cannot be combined",
 		"--running absent.json other.yaml": "absent.json",
 	} {
-		code, _, errs := run(t, "", append([]string{"diff"}, strings.Fields(line)...)...)
+		code, _, errs := runWithoutEnvoy(t, "", append([]string{"diff"}, strings.Fields(line)...)...)
 		if code != 2 || !strings.Contains(errs, want) {
 			t.Errorf("%s: got exit code %d, want 2 and %q:\n%s", line, code, want, errs)
 		}

@@ -1,4 +1,4 @@
-package input
+package gitops
 
 import (
 	"os"
@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/objects"
 )
 
@@ -40,9 +41,9 @@ func TestDefaultNamespacePlacesOnlyCheckedPolicyObjects(t *testing.T) {
 		"a policy source as path": {path: "platform", namespace: "shop", policies: "platform", want: "/rule"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			o := Options{Preview: true, DefaultNamespace: c.namespace, Stdin: strings.NewReader(stdin),
+			o := input.Options{Preview: true, DefaultNamespace: c.namespace, Stdin: strings.NewReader(stdin),
 				With: strings.Fields(c.with), PolicySources: strings.Fields(c.policies)}
-			all, err := Load(t.Context(), o, []string{c.path})
+			all, err := input.Load(t.Context(), o, []string{c.path})
 			if err != nil {
 				t.Fatal(err)
 			}

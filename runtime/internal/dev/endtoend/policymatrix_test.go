@@ -1,4 +1,7 @@
-package policymatrix
+// The policy matrix tests each library policy on each route form. Its tests use the evaluator and the Wasm host as
+// `chancery check --envoy none` does.
+
+package endtoend
 
 import (
 	"cmp"

@@ -1,16 +1,17 @@
-package input
+package gitops
 
 import (
 	"strings"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
 func TestPendingSecretIsAvailableToGeneratedObjects(t *testing.T) {
 	const sealed = "apiVersion: bitnami.com/v1alpha1\nkind: SealedSecret\nmetadata: {name: keys, namespace: shop}\nspec: {}\n"
 	for _, hasModules := range []bool{false, true} {
-		all, err := Load(t.Context(), Options{Preview: true, HasModules: hasModules, Stdin: strings.NewReader(sealed)}, []string{"-"})
+		all, err := input.Load(t.Context(), input.Options{Preview: true, HasModules: hasModules, Stdin: strings.NewReader(sealed)}, []string{"-"})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,4 +1,4 @@
-package running_test
+package command
 
 import (
 	"bytes"
@@ -13,7 +13,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chancery-gateway/chancery/runtime/command"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/running"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
@@ -46,7 +45,7 @@ func longList(network string) string {
 }
 
 func newSite(t testing.TB, httpPort, tlsPort int, issuer string) site {
-	frame, err := os.ReadFile("testdata/site.yaml")
+	frame, err := os.ReadFile("testdata/running-site.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,17 +103,17 @@ func (s site) file(t testing.TB) string {
 	return path
 }
 
-// run runs a command without a validating Envoy.
-func run(t testing.TB, stdin string, args ...string) (code int, stdout, stderr string) {
+// runWithoutEnvoy runs a command without a validating Envoy.
+func runWithoutEnvoy(t testing.TB, stdin string, args ...string) (code int, stdout, stderr string) {
 	var out, errs bytes.Buffer
 	args = slices.Concat([]string{"chancery"}, args, []string{"--envoy", "none", "--state-dir", t.TempDir()})
-	code = command.Run(t.Context(), args, strings.NewReader(stdin), &out, &errs)
+	code = Run(t.Context(), args, strings.NewReader(stdin), &out, &errs)
 	return code, out.String(), errs.String()
 }
 
 func compile(t testing.TB, args ...string) string {
 	t.Helper()
-	code, ads, errs := run(t, "", append([]string{"compile", "--emit", "ads"}, args...)...)
+	code, ads, errs := runWithoutEnvoy(t, "", append([]string{"compile", "--emit", "ads"}, args...)...)
 	if ads == "" { // An input with errors has an output too.
 		t.Fatalf("exit code %d\n%s", code, errs)
 	}
@@ -123,7 +122,7 @@ func compile(t testing.TB, args ...string) string {
 
 func diff(t testing.TB, old string, args ...string) *running.Report {
 	t.Helper()
-	code, out, errs := run(t, old, append([]string{"diff", "--running", "-", "--format", "json"}, args...)...)
+	code, out, errs := runWithoutEnvoy(t, old, append([]string{"diff", "--running", "-", "--format", "json"}, args...)...)
 	r := &running.Report{}
 	if err := json.Unmarshal([]byte(out), r); err != nil {
 		t.Fatalf("exit code %d, %v\n%s%s", code, err, out, errs)

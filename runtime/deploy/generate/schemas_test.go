@@ -12,7 +12,7 @@ import (
 func TestSchemasAcceptValidFilesAndRejectTypos(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	if err := write(dir); err != nil {
+	if err := writeSchemas(dir); err != nil {
 		t.Fatal(err)
 	}
 	files, _ := filepath.Glob(filepath.Join(dir, "*", "*.json"))

@@ -1,4 +1,4 @@
-package certnames_test
+package serving
 
 import (
 	"fmt"
@@ -99,7 +99,7 @@ func route(name, hosts string) string {
 	return objecttest.Manifest("HTTPRoute", name, "parentRefs: [{name: g}], hostnames: ["+hosts+"], rules: [{backendRefs: [{name: web, port: 80}]}]")
 }
 
-func host(name, hostname, secret string) string {
+func emissaryHost(name, hostname, secret string) string {
 	return objecttest.Manifest("Host", name, fmt.Sprintf("hostname: %q, tlsSecret: {name: %s}, mappingSelector: {}", hostname, secret))
 }
 
@@ -108,7 +108,7 @@ func TestUpdateReportsOnlyServedHostsThatWereNamed(t *testing.T) {
 	wildcard := []string{gateway("8443 *.x.test one"), secret("one", "*.x.test"), route("a", "a.x.test"), route("b", "b.x.test")}
 	with := func(more ...string) []string { return append(more, wildcard[2:]...) }
 	listener := objecttest.Manifest("Listener", "tls", "port: 8443, protocol: HTTPS, securityModel: XFP, hostBinding: {namespace: {from: ALL}}")
-	hosts := []string{listener, host("a", "a.x.test", "one"), host("all", "*", "two"), secret("one", "a.x.test"), secret("two", "other.test"),
+	hosts := []string{listener, emissaryHost("a", "a.x.test", "one"), emissaryHost("all", "*", "two"), secret("one", "a.x.test"), secret("two", "other.test"),
 		objecttest.Manifest("Mapping", "m", "hostname: '*', prefix: /, service: web")}
 	ingress := objecttest.Manifest("Ingress", "i", "ingressClassName: c, tls: [{hosts: [a.x.test], secretName: one}], "+
 		"rules: [{host: a.x.test, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: web, port: {number: 80}}}}]}}]")
@@ -128,7 +128,7 @@ func TestUpdateReportsOnlyServedHostsThatWereNamed(t *testing.T) {
 		"a route for all hosts": {[]string{gateway("8443 - one"), secret("one", "a.x.test"), route("r", "")}, []string{secret("one", "y.test")}, "a.x.test one r;"},
 		"a Host":                {hosts, []string{secret("one", "y.test")}, "a.x.test one m;"},
 		"an Ingress":            {[]string{listener, ingress, secret("one", "a.x.test")}, []string{secret("one", "y.test")}, "a.x.test one i;"},
-		"a TCPMapping": {[]string{host("a", "a.x.test", "one"), tcp, secret("one", "a.x.test")},
+		"a TCPMapping": {[]string{emissaryHost("a", "a.x.test", "one"), tcp, secret("one", "a.x.test")},
 			[]string{secret("one", "y.test")}, "a.x.test one t;"},
 
 		"a renewal":                   {wildcard, []string{secret("one", "*.x.test")}, ""},

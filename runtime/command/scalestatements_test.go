@@ -1,4 +1,4 @@
-package scale
+package command
 
 import (
 	"fmt"
@@ -24,7 +24,7 @@ type scenario struct {
 // variant returns a check of the shape's manifests, in which the regular expression is replaced.
 func variant(name string, shape shapes.Shape, exit int, pattern, replacement string) scenario {
 	return scenario{shape.String() + name, func(t *testing.T, hosts int) []string {
-		return []string{"check", write(t, "input.yaml", regexp.MustCompile(pattern).ReplaceAllString(shape.Manifests(hosts), replacement))}
+		return []string{"check", writeFile(t, "input.yaml", regexp.MustCompile(pattern).ReplaceAllString(shape.Manifests(hosts), replacement))}
 	}, exit}
 }
 
@@ -51,7 +51,7 @@ func largeIngress(hosts int, version string) string {
 
 // denying returns a directory with a policy that denies the routes whose names match.
 func denying(t *testing.T, names string) string {
-	return filepath.Dir(write(t, "names.rego", fmt.Sprintf(`# METADATA
+	return filepath.Dir(writeFile(t, "names.rego", fmt.Sprintf(`# METADATA
 # title: Names
 # custom:
 #   match: {kinds: [Mapping, Ingress, HTTPRoute]}
@@ -89,56 +89,56 @@ func scenarios() (all []scenario) {
 			"$0\n---\n"+`{"apiVersion":"gateway.envoyproxy.io/v1alpha1","kind":"SecurityPolicy","metadata":$1,`+
 				`"spec":{"targetSelectors":[{"kind":"HTTPRoute"}],"basicAuth":{}}}`),
 		scenario{"denial under a wildcard Ingress", func(t *testing.T, hosts int) []string {
-			return []string{"check", write(t, "input.yaml", ingress.Manifests(hosts)+wildcardIngress), "--policies", denying(t, "^app-3$")}
+			return []string{"check", writeFile(t, "input.yaml", ingress.Manifests(hosts)+wildcardIngress), "--policies", denying(t, "^app-3$")}
 		}, 1},
 		scenario{"policy diff under a wildcard Ingress", func(t *testing.T, hosts int) []string {
-			return []string{"policy", "diff", denying(t, "^none$"), denying(t, "^app-3$"), "--from", write(t, "input.yaml", ingress.Manifests(hosts)+wildcardIngress)}
+			return []string{"policy", "diff", denying(t, "^none$"), denying(t, "^app-3$"), "--from", writeFile(t, "input.yaml", ingress.Manifests(hosts)+wildcardIngress)}
 		}, 1},
 		scenario{"denial of half the Mappings", func(t *testing.T, hosts int) []string {
-			return []string{"check", write(t, "input.yaml", mapping.Manifests(hosts)), "--policies", denying(t, oddHosts)}
+			return []string{"check", writeFile(t, "input.yaml", mapping.Manifests(hosts)), "--policies", denying(t, oddHosts)}
 		}, 1},
 		scenario{"denial of half the Ingresses with certificates", func(t *testing.T, hosts int) []string {
-			return []string{"check", write(t, "input.yaml", shapes.Shape{API: "ingress", TLS: "own"}.Manifests(hosts)), "--policies", denying(t, oddHosts)}
+			return []string{"check", writeFile(t, "input.yaml", shapes.Shape{API: "ingress", TLS: "own"}.Manifests(hosts)), "--policies", denying(t, oddHosts)}
 		}, 1},
 		scenario{"denial of half the Ingresses next to a default backend", func(t *testing.T, hosts int) []string {
-			return []string{"check", write(t, "input.yaml", ingress.Manifests(hosts)+defaultBackend), "--policies", denying(t, oddHosts)}
+			return []string{"check", writeFile(t, "input.yaml", ingress.Manifests(hosts)+defaultBackend), "--policies", denying(t, oddHosts)}
 		}, 1},
 		scenario{"access diff of moved paths", func(t *testing.T, hosts int) []string {
 			before := mapping.Manifests(hosts)
-			return []string{"diff", "--access", write(t, "a.yaml", before), write(t, "b.yaml", strings.ReplaceAll(before, `"prefix":"/p`, `"prefix":"/q`))}
+			return []string{"diff", "--access", writeFile(t, "a.yaml", before), writeFile(t, "b.yaml", strings.ReplaceAll(before, `"prefix":"/p`, `"prefix":"/q`))}
 		}, 1},
 		scenario{"diff of the renamed paths of one Ingress", func(t *testing.T, hosts int) []string {
-			return []string{"diff", write(t, "a.yaml", largeIngress(hosts, "v1")), write(t, "b.yaml", largeIngress(hosts, "v2"))}
+			return []string{"diff", writeFile(t, "a.yaml", largeIngress(hosts, "v1")), writeFile(t, "b.yaml", largeIngress(hosts, "v2"))}
 		}, 0},
 		scenario{"access diff of the renamed paths of one Ingress", func(t *testing.T, hosts int) []string {
-			return []string{"diff", "--access", "--allow-new-routes", write(t, "a.yaml", largeIngress(hosts, "v1")), write(t, "b.yaml", largeIngress(hosts, "v2"))}
+			return []string{"diff", "--access", "--allow-new-routes", writeFile(t, "a.yaml", largeIngress(hosts, "v1")), writeFile(t, "b.yaml", largeIngress(hosts, "v2"))}
 		}, 0},
 		scenario{"a failed test for each host", func(t *testing.T, hosts int) []string {
 			tests := "tests:\n"
 			for i := range hosts {
 				tests += fmt.Sprintf("- {request: {url: 'http://%s/missing'}, expect: {path: /missing}}\n", shapes.Hostname(i))
 			}
-			return []string{"test", write(t, "input.yaml", shapes.Shape{API: "httproute", TLS: "clear"}.Manifests(hosts)), "--tests", write(t, "tests.yaml", tests)}
+			return []string{"test", writeFile(t, "input.yaml", shapes.Shape{API: "httproute", TLS: "clear"}.Manifests(hosts)), "--tests", writeFile(t, "tests.yaml", tests)}
 		}, 1},
 		scenario{"access diff of rewrites to one Service", func(t *testing.T, hosts int) []string {
 			service := regexp.MustCompile(`"service":"[^"]*"`)
 			with := func(rewrite string) string {
 				return service.ReplaceAllString(mapping.Manifests(hosts), `"service":"web.example.com","rewrite":"`+rewrite+`"`)
 			}
-			return []string{"diff", "--access", "--allow-new-routes", write(t, "a.yaml", with("/a")), write(t, "b.yaml", with("/"))}
+			return []string{"diff", "--access", "--allow-new-routes", writeFile(t, "a.yaml", with("/a")), writeFile(t, "b.yaml", with("/"))}
 		}, 1},
 	)
 }
 
 // TestNoStatementRunsForAllPairs uses coverage counters, which also find the loops that allocate nothing.
 func TestNoStatementRunsForAllPairs(t *testing.T) {
-	testenv.Integration(t)
+	testenv.Slow(t)
 	const small, large = 40, 240
 	binary := filepath.Join(t.TempDir(), "chancery")
 	covdata := filepath.Join(t.TempDir(), "covdata")
 	const unoptimized = "-gcflags=github.com/chancery-gateway/chancery/...=-N -l -dwarf=false" // builds faster, with the same counts
-	run(t, "go", "build", "-cover", "-covermode=count", unoptimized, "-ldflags=-w", "-o", binary, "../../../..")
-	run(t, "go", "build", "-o", covdata, "cmd/covdata") // `go tool` would check its sources again for each call
+	runProgram(t, "go", "build", "-cover", "-covermode=count", unoptimized, "-ldflags=-w", "-o", binary, "../..")
+	runProgram(t, "go", "build", "-o", covdata, "cmd/covdata") // `go tool` would check its sources again for each call
 	for _, s := range scenarios() {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
@@ -161,7 +161,7 @@ func isOfSmallSort(t *testing.T, block string) bool {
 	if !isInPack {
 		return strings.Contains(block, "/snapshot/ref.go:")
 	}
-	source, err := os.ReadFile("../../../../" + pack)
+	source, err := os.ReadFile("../../" + pack)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -178,7 +178,7 @@ func (s scenario) counts(t *testing.T, binary, covdata string, hosts int) map[st
 		t.Fatalf("%v, want exit code %d:\n%.2000s", err, s.exit, out)
 	}
 	profile := filepath.Join(dir, "profile")
-	run(t, covdata, "textfmt", "-i", dir, "-o", profile)
+	runProgram(t, covdata, "textfmt", "-i", dir, "-o", profile)
 	text, err := os.ReadFile(profile)
 	if err != nil {
 		t.Fatal(err)
@@ -195,7 +195,7 @@ func (s scenario) counts(t *testing.T, binary, covdata string, hosts int) map[st
 	return counts
 }
 
-func run(t *testing.T, program string, args ...string) {
+func runProgram(t *testing.T, program string, args ...string) {
 	t.Helper()
 	if out, err := exec.Command(program, args...).CombinedOutput(); err != nil {
 		t.Fatalf("%s %s: %v\n%s", program, args[0], err, out)

@@ -1,4 +1,4 @@
-package running_test
+package command
 
 import (
 	"fmt"
@@ -94,7 +94,7 @@ func TestUnreadInputIsNotEqual(t *testing.T) {
  spec: {values: {ingress: {enabled: true, hosts: [{host: a.test}]}}}}`,
 	} {
 		s["unread"] = text
-		_, out, _ := run(t, old, "diff", "--running", "-", "--format", "markdown", s.file(t))
+		_, out, _ := runWithoutEnvoy(t, old, "diff", "--running", "-", "--format", "markdown", s.file(t))
 		if !strings.HasPrefix(out, "**Routing may change: a part of the input") || !strings.Contains(out, "! not read: ") {
 			t.Errorf("%s: got\n%s", name, out)
 		}
@@ -108,7 +108,7 @@ func TestTextGroupsEqualChangesAndNamesErrors(t *testing.T) {
 	for _, name := range []string{"plain", "pooled", "office", "token"} {
 		next = next.edited(t, name, "backendRefs:", "timeouts: {request: 7s}, backendRefs:")
 	}
-	code, out, _ := run(t, compile(t, s.file(t)), "diff", "--running", "-", next.file(t))
+	code, out, _ := runWithoutEnvoy(t, compile(t, s.file(t)), "diff", "--running", "-", next.file(t))
 	testenv.Same(t, "exit code", code, 1)
 	testenv.Same(t, "output", out, `This version changes 5 routes of 2 teams.
   ~ forwards -> responds with 503                  HTTPRoute/shop/basic
@@ -130,7 +130,7 @@ func TestNoFormatPrintsACredential(t *testing.T) {
 	old := compile(t, s.file(t))
 	for _, next := range []site{rotated, {"frame": s["frame"]}} {
 		for _, format := range []string{"text", "json", "markdown"} {
-			_, out, errs := run(t, old, "diff", "--running", "-", "--format", format, next.file(t))
+			_, out, errs := runWithoutEnvoy(t, old, "diff", "--running", "-", "--format", format, next.file(t))
 			for _, name := range []string{"basic", "keyed", "asked", "fixed"} {
 				if format == "json" && !strings.Contains(out, "shop/"+name) {
 					t.Errorf("%s has no change:\n%s", name, out)
@@ -190,7 +190,7 @@ func TestRoutesAddedForAGuardNameTheirObjects(t *testing.T) {
 			s := site{"frame": frame, "admin": route("shop", "admin"), "other": c.other}
 			old := compile(t, s.file(t))
 			s["admin"] = routeWith("shop", "admin", guard)
-			_, out, _ := run(t, old, "diff", "--running", "-", s.file(t))
+			_, out, _ := runWithoutEnvoy(t, old, "diff", "--running", "-", s.file(t))
 			var got []string
 			for line := range strings.Lines(out) {
 				if change, isChange := strings.CutPrefix(line, "  ~ "); isChange {
@@ -273,7 +273,7 @@ func TestDefaultListenersAndUnservedIngressesHaveTheUsersNames(t *testing.T) {
 // Unlike compile, diff reads files as a preview, which must assume nothing here.
 func TestGoldenCasesEqualTheirCompiledOutput(t *testing.T) {
 	t.Parallel()
-	inputs, err := filepath.Glob("../../../../testdata/cases/*/input.yaml")
+	inputs, err := filepath.Glob("../../testdata/cases/*/input.yaml")
 	if err != nil || len(inputs) < 200 {
 		t.Fatalf("%d cases, %v", len(inputs), err)
 	}
@@ -332,7 +332,7 @@ func BenchmarkRunning(b *testing.B) {
 		} {
 			b.Run(fmt.Sprint(routes, "/", name), func(b *testing.B) {
 				for b.Loop() {
-					if code, _, errs := run(b, old, args...); code > 1 {
+					if code, _, errs := runWithoutEnvoy(b, old, args...); code > 1 {
 						b.Fatal(errs)
 					}
 				}

@@ -1,15 +1,21 @@
-package audit
+package command
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/runtime/command/internal/audit"
 	"github.com/chancery-gateway/chancery/runtime/report"
 )
 
-func TestTextHasColorsOnlyOnATerminal(t *testing.T) {
+func TestAuditTextHasColorsOnlyOnATerminal(t *testing.T) {
 	t.Parallel()
-	r := &Report{Total: totals{fail: 1}, Results: []result{{Result: fail, Policy: "p", Object: "HTTPRoute/shop/web"}}}
+	const oneFailure = `{"total": {"fail": 1}, "results": [{"result": "fail", "policy": "p", "object": "HTTPRoute/shop/web"}]}`
+	var r audit.Report
+	if err := json.Unmarshal([]byte(oneFailure), &r); err != nil {
+		t.Fatal(err)
+	}
 	var colored, plain strings.Builder
 	if err := r.Write(&colored, "text", report.Options{Colour: true}); err != nil {
 		t.Fatal(err)

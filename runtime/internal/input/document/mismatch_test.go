@@ -1,4 +1,4 @@
-package policytest
+package document
 
 import (
 	"testing"
@@ -19,7 +19,7 @@ func TestMutatedObjectMustContainTheExpectation(t *testing.T) {
 		"empty list":       {`{"l":[]}`, "l is [1,2,3], but must be []"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := difference("", plain.Decode([]byte(c.expected)), plain.Decode([]byte(`{"a":{"b":1,"c":2},"l":[1,2,3]}`)))
+			got := Mismatch(plain.Decode([]byte(c.expected)), plain.Decode([]byte(`{"a":{"b":1,"c":2},"l":[1,2,3]}`)))
 			if got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}

@@ -1,10 +1,9 @@
-package discover
+package modules
 
 import (
 	"strings"
 	"testing"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/settings"
 	"github.com/chancery-gateway/chancery/snapshot/source/files"
 )
@@ -25,9 +24,7 @@ func TestBundledModuleReplacesOnlySourcesInTheImage(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			side := &input.Revision{}
-			side.Snapshot = s
-			if got := hasOwnSource("m", &settings.Settings{Namespace: "edge"}, []*input.Revision{side}); got != c.want {
+			if got := HasOwnSource("m", &settings.Settings{Namespace: "edge"}, s); got != c.want {
 				t.Errorf("got %t, want %t", got, c.want)
 			}
 		})

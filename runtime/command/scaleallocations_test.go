@@ -1,35 +1,21 @@
-// Package scale tests that commands take linear work for every shape of input. It is a package of its own, so that no other test
-// allocates while it counts.
-package scale
+package command
 
 import (
 	"bytes"
-	"os"
-	"path/filepath"
 	"runtime"
 	"testing"
 
-	"github.com/chancery-gateway/chancery/runtime/command"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/shapes"
 )
-
-func write(t *testing.T, name, text string) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), name)
-	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
 
 // allocations returns the number and the size of the allocations of `chancery check`.
 func allocations(t *testing.T, manifests string) [2]float64 {
 	t.Helper()
-	args := []string{"chancery", "check", "--envoy", "none", "--state-dir", t.TempDir(), write(t, "input.yaml", manifests)}
+	args := []string{"chancery", "check", "--envoy", "none", "--state-dir", t.TempDir(), writeFile(t, "input.yaml", manifests)}
 	var out bytes.Buffer
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	code := command.Run(t.Context(), args, nil, &out, &out)
+	code := Run(t.Context(), args, nil, &out, &out)
 	runtime.ReadMemStats(&after)
 	if code != 0 {
 		t.Fatalf("exit code %d:\n%s", code, &out)
@@ -37,6 +23,7 @@ func allocations(t *testing.T, manifests string) [2]float64 {
 	return [2]float64{float64(after.Mallocs - before.Mallocs), float64(after.TotalAlloc - before.TotalAlloc)}
 }
 
+// The test is not parallel, so that no other test allocates while it counts.
 func TestAllocationsGrowLinearly(t *testing.T) {
 	const small, large = 20, 160
 	for _, shape := range shapes.All() {

@@ -1,4 +1,4 @@
-package policymatrix
+package endtoend
 
 import (
 	"slices"

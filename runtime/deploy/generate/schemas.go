@@ -1,11 +1,9 @@
-// Command schemas writes the JSON Schemas of the CRDs and of the file of `chancery test`, for editors and kubeconform.
 package main
 
 import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -20,18 +18,8 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/routetest"
 )
 
-func main() {
-	if len(os.Args) != 2 {
-		fmt.Fprintln(os.Stderr, "usage: schemas DIRECTORY")
-		os.Exit(2)
-	}
-	if err := write(os.Args[1]); err != nil {
-		fmt.Fprintln(os.Stderr, "schemas:", err)
-		os.Exit(1)
-	}
-}
-
-func write(dir string) error {
+// writeSchemas writes the JSON Schemas of the CRDs and of the file of `chancery test`, for editors and kubeconform.
+func writeSchemas(dir string) error {
 	all, err := crdSchemas()
 	if err != nil {
 		return err
