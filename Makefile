@@ -46,34 +46,40 @@ PIP_INSTALL := $(VENV)/bin/pip install --disable-pip-version-check --require-has
 
 include .ci/checks.mk
 
-# With SHORT= `make test` runs as many seeds as the other suites.
+# With SHORT= `make test` runs as many seeds as the release run.
 SHORT ?= -short
-# With SKIP_RACED=true the tests of `make race` are left out of the other suites.
-SKIP_RACED ?= false
 # More flags for go test, such as -count=1 or -run.
 TESTFLAGS ?=
-RACE_FLAGS := -race
+# Each test binary of runtime links most of the program. So a plain `make test` takes only these two from there.
+QUICK_PACKAGES := ./runtime/internal/dev/smoke ./runtime/internal/dev/golden \
+	./translators/... ./wasm/... ./xds/... ./policies/... ./snapshot/... $(TOOLS)
+# These start first, so that the others run while they wait.
+LONGEST_PACKAGES := ./runtime/deploy ./runtime/internal/dev/endtoend ./runtime/command
+# $(call packages_or,DEFAULT) is PACKAGES if the user has set it.
+packages_or = $(if $(filter file,$(origin PACKAGES)),$(1),$(LINT_PACKAGES))
+ALL_PACKAGES = $(call packages_or,$(LONGEST_PACKAGES) $(LINT_PACKAGES))
 # Many tests wait for a server, so more packages run than there are cores.
 JOBS ?= $(shell echo $$(( $$(getconf _NPROCESSORS_ONLN) + 1 )))
 # Chancery and its tests look on PATH first. Another Envoy there may have another version, or be the Python package's script.
 prefer_downloaded_envoy = if command -v envoy >/dev/null; then PATH=$$(cd $$(dirname $(ENVOY_BINARY)) && pwd):$$PATH; fi
-# $(call suite,NAME,FLAGS) runs a suite of .ci/suite, and writes its events to out/TARGET.json. `make lint` runs go vet.
-suite = mkdir -p out && $(prefer_downloaded_envoy) && GO="$(GO)" $(GO) run ./.ci/suite \
-	-skip-raced=$(SKIP_RACED) -packages '$(LINT_PACKAGES)' $(1) \
-	-json -vet=off -p $(JOBS) -timeout 60m $(2) $(TESTFLAGS) | tee out/$@.json | $(GO) run ./.ci/tally
+use_newest_api_server = CHANCERY_SERVERS=$$(GO="$(GO)" .ci/servers --newest); export CHANCERY_SERVERS
+RESULTS ?= out/$@.json
+# $(call run_tests,COMMAND,PACKAGES) runs a command with the flags of go test, and keeps its events in RESULTS. `make lint` runs go vet.
+run_tests = mkdir -p $(dir $(RESULTS)) && $(prefer_downloaded_envoy) && \
+	$(1) -json -vet=off -p $(JOBS) -timeout 90m $(2) $(TESTFLAGS) | tee $(RESULTS) | $(GO) run ./.ci/tally
 # The compiler, the linker and the tests spend much of their time on garbage collection by default.
-test-integration race soak: export GOGC ?= 300
+test-integration test-release race soak: export GOGC ?= 300
 # One compiler runs on each core, and the limit is for each of them.
-BUILDS := bin/chancery modules servers module-test out/chancery out/machine-code
+BUILDS := bin/chancery modules servers release-servers module-test out/chancery out/machine-code
 $(BUILDS): export GOGC ?= 800
 $(BUILDS): export GOMEMLIMIT ?= 768MiB
 # Most quick tests have a heap of a few megabytes. The limit is for the others.
 test mutation-test: export GOGC ?= 800
 test mutation-test: export GOMEMLIMIT ?= 1500MiB
 # go.mod has the version of wazero, whose compiled code is kept there. Inside the tree, its changes would invalidate cached test results.
-test mutation-test test-integration race soak: export WASMTEST_DIR := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/chancery/wasmtest/$(firstword $(shell grep wazero go.mod | cksum))
+test mutation-test test-integration test-release race soak: export WASMTEST_DIR := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/chancery/wasmtest/$(firstword $(shell grep wazero go.mod | cksum))
 
-.PHONY: help run test test-changed mutation-test test-integration conformance dist race fuzz soak bench sizing generate docs build bin/chancery modules image image-test out/chancery out/machine-code envoy servers clean
+.PHONY: help run test test-changed mutation-test test-integration test-release conformance dist race fuzz soak bench sizing generate docs build bin/chancery modules image image-test out/chancery out/machine-code envoy servers release-servers clean
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /  make \1\t/' | expand -t 26
@@ -81,8 +87,8 @@ help: ## list the targets
 run: bin/chancery $(ENVOY) ## build, then serve a copy of testdata/quickstart, two tenants, a guardrail and a Wasm module with a real Envoy
 	@bin/chancery demo
 
-test: envoy ## run the quick tests, which need no server but Envoy
-	@export SKIP_INTEGRATION=1; $(call suite,quick,$(SHORT))
+test: envoy ## run the quick tests outside runtime/, the golden cases, and each main job on a real Envoy
+	@export SKIP_INTEGRATION=1; $(call run_tests,$(GO) test $(SHORT),$(call packages_or,$(QUICK_PACKAGES)))
 
 test-changed: ## run the quick tests of the packages that differ from BASE (default: the upstream branch), their parents, and the golden cases
 	@packages=$$(.ci/changed-packages $(BASE)) && $(MAKE) --no-print-directory test PACKAGES="$$packages"
@@ -90,23 +96,27 @@ test-changed: ## run the quick tests of the packages that differ from BASE (defa
 mutation-test: envoy ## remove clauses from a sample of the conditions in PACKAGES, and report those that test-changed would miss
 	@$(prefer_downloaded_envoy); GO="$(GO)" $(GO) run ./.ci/mutate $(MUTATION_FLAGS) $(PACKAGES)
 
-test-integration: envoy servers ## run the other tests: API server, Helm, Consul, Chromium and long runs
-	@$(call suite,integration)
+test-integration: envoy servers ## run all tests that are not slow, also those with an API server, Helm or Chromium
+	@export SKIP_SLOW=1; $(call run_tests,$(GO) test $(SHORT),$(ALL_PACKAGES))
+
+test-release: envoy release-servers ## run every test, with more seeds and the newest API server
+	@$(use_newest_api_server); $(call run_tests,$(GO) test,$(ALL_PACKAGES))
 
 conformance: ## run the official Gateway API suite against the current kubeconfig, with its report in out/conformance
 	@GO="$(GO)" .ci/conformance/run out/conformance -gateway-class '$(GATEWAY_CLASS)' -version $(VERSION) \
 		-usable-address '$(USABLE_ADDRESS)' -unusable-address '$(UNUSABLE_ADDRESS)' $(CONFORMANCE_FLAGS)
 
-race: envoy servers ## run the tests of concurrent code under the race detector (needs a C compiler)
-	@export CGO_ENABLED=1 GORACE=atexit_sleep_ms=0; $(call suite,race,$(RACE_FLAGS))
+race: envoy release-servers ## run the tests of concurrent code, or all of PACKAGES, under the race detector (needs a C compiler)
+	@$(use_newest_api_server); export CGO_ENABLED=1 GORACE=atexit_sleep_ms=0; \
+		$(call run_tests,$(if $(call packages_or),$(GO) test -race,GO="$(GO)" .ci/race),$(call packages_or))
 
 fuzz: ## run each fuzzer of PACKAGES that matches FUZZ for FUZZTIME
 	@set -e; $(GO) list -f '{{.Dir}} {{range .TestGoFiles}}{{.}} {{end}}{{range .XTestGoFiles}}{{.}} {{end}}' $(PACKAGES) | while read -r dir files; do \
 	  for file in $$files; do { grep -oE '^func Fuzz[A-Za-z]+' "$$dir/$$file" || true; } | sed 's/^func //' | { grep -E '$(FUZZ)' || true; } | while read -r name; do \
 	    echo "== $$dir $$name"; (cd "$$dir" && $(GO) test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZTIME) .); done; done; done
 
-soak: envoy servers ## run all tests with all seeds, 5,000 routes in a cluster, and SOAK for each load test
-	$(prefer_downloaded_envoy); CHANCERY_SOAK=$(SOAK) DEPLOY_TEST_SCALE=5000 $(GO) test -count=1 -timeout 3h $(TESTFLAGS) $(LINT_PACKAGES)
+soak: envoy release-servers ## run all tests with all seeds, 5,000 routes in a cluster, and SOAK for each load test
+	$(use_newest_api_server); $(prefer_downloaded_envoy); CHANCERY_SOAK=$(SOAK) DEPLOY_TEST_SCALE=5000 $(GO) test -count=1 -timeout 3h $(TESTFLAGS) $(LINT_PACKAGES)
 
 bench: build $(ENVOY) ## measure the figures of docs/performance.md (all Go benchmarks instead: PACKAGES=./...)
 	-@$(MAKE) -s $(CACHE)/bin/chancery-$(RELEASE)
@@ -165,27 +175,30 @@ dist: out/machine-code ## build CLI archives for PLATFORMS, JSON Schemas, the ch
 image: out/chancery modules $(if $(ENVOY_IMAGE),,$(ENVOY)) $(CRANE) ## build IMAGE from BASE_IMAGE and ENVOY_IMAGE into out/chancery-image.tar, or push it with PUSH=1
 	.ci/image $(CRANE) out/chancery $(VERSION) $(if $(ENVOY_IMAGE),docker://$(ENVOY_IMAGE),$(ENVOY_BINARY)) $(BASE_IMAGE) $(IMAGE) $(if $(filter 1,$(PUSH)),,out/chancery-image.tar)
 
-image-test: out/chancery modules envoy $(CRANE) ## build an image on a local base and serve a request from it (needs root)
-	.ci/image-test $(CRANE) out/chancery $(ENVOY_BINARY) $(CACHE)/oldest/envoy/_bin/envoy
+image-test: out/chancery modules envoy $(CRANE) ## build an image on a local base and serve a request from it (needs root or sudo)
+	$(if $(filter 0,$(shell id -u)),,sudo env "PATH=$$PATH" "HOME=$$HOME") .ci/image-test $(CRANE) out/chancery $(ENVOY_BINARY) $(CACHE)/oldest/envoy/_bin/envoy
 
 out/chancery: out/machine-code
 	$(GO) build -ldflags "-s -w -X github.com/chancery-gateway/chancery/runtime/command.Version=$(VERSION) $$(cat $<.ldflags)" -o $@ .
 
 envoy: $(ENVOY) $(OLDEST_ENVOY) ## fetch the Envoy that the tests and `make run` use, and the oldest that is supported
 
-servers: ## build the kube-apiserver, etcd, Helm, Consul and oauth2-proxy that tests use (once, outside the tree)
+servers: ## install the programs that tests use, and build etcd and the previous release (once, outside the tree)
 	@GO="$(GO)" .ci/servers
-	@.ci/oldest-kube
-	@GO="$(GO)" .ci/cluster-clients
 	@GO="$(GO)" .ci/helm
-	@GO="$(GO)" .ci/consul
 	@GO="$(GO)" .ci/oauth2-proxy
 	@.ci/prometheus
 	@.ci/promtool
 	@.ci/helmfile
-	@GO="$(GO)" .ci/flux/build
 	@GO="$(GO)" .ci/previous-release
 	@cd "$${TMPDIR:-/tmp}" && $(GO) mod download sigs.k8s.io/gateway-api@v1.6.3
+
+release-servers: servers ## add the programs that only slow tests use, and the newest API server
+	@GO="$(GO)" .ci/servers --newest
+	@.ci/oldest-kube
+	@GO="$(GO)" .ci/cluster-clients
+	@GO="$(GO)" .ci/consul
+	@GO="$(GO)" .ci/flux/build
 
 clean: ## remove the build output, but keep downloads
 	rm -rf bin out

@@ -1,4 +1,4 @@
-# `make lint` applies this to the lines that changed since LAST_RELEASE in .ci/checks.mk.
+# `make golangci-lint` applies this to the lines that changed since LAST_RELEASE in .ci/checks.mk.
 version: "2"
 
 run:

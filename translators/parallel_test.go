@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators"
 )
 
+//test:race
 func TestOutputDoesNotDependOnCores(t *testing.T) {
 	const hosts = 200
 	docs := append(benchDocuments(1000, hosts, false), benchPolicy(10, 1), benchPolicy(500, 1),

@@ -92,6 +92,7 @@ func TestOnlyAnEditedSourceLowersTheVersion(t *testing.T) {
 	}
 }
 
+//test:race
 func TestRollbackKeepsTheDowngradeRule(t *testing.T) {
 	r := newReplica(t)
 	r.expect("stable", "1.0.0", "1.0.0")
@@ -100,6 +101,7 @@ func TestRollbackKeepsTheDowngradeRule(t *testing.T) {
 	r.expect("next", "0.5.0", "1.0.0")
 }
 
+//test:race
 func TestStateKeepsOnlyVersionsForRollbacks(t *testing.T) {
 	r := newReplica(t)
 	expectVersions := func(want int) {

@@ -6,6 +6,7 @@ import (
 	"time"
 )
 
+//test:race
 func TestOnlyIdleBreakersAreDropped(t *testing.T) {
 	now := time.Now()
 	b := &breakers{now: func() time.Time { return now }}

@@ -116,6 +116,8 @@ func TestInputTooLarge(t *testing.T) {
 }
 
 // TestCanceledCallIsNotAFailure checks that a canceled call stops and does not count as a failure of the module.
+//
+//test:race
 func TestCanceledCallIsNotAFailure(t *testing.T) {
 	h := newTestHost(t, nil)
 	m := guest{Answer: setHeader("fine"), Translate: onX(Loop(Br(0)))}.Bytes() // loops forever on content that starts with x

@@ -1,5 +1,6 @@
 // Command tally reads what `go test -json` writes, shows each package's verdict and the output of what failed, and ends
 // with "N passed, N failed, N skipped". It fails if a test or build failed, if nothing ran, or, with CI set, if a test skipped itself.
+// A test that SKIP_SLOW or SKIP_INTEGRATION has left out is counted apart, but only while that variable is set here too.
 package main
 
 import (
@@ -45,7 +46,7 @@ func main() {
 	verdict := map[test]string{}
 	parents := map[test]bool{}
 	failedIn := map[string]bool{}
-	passed, failed, skipped := 0, 0, 0
+	passed, failed, skipped, leftOut := 0, 0, 0, 0
 	var results []event
 	started := map[test]time.Time{}
 	in := bufio.NewReaderSize(os.Stdin, 1<<20)
@@ -72,7 +73,7 @@ func main() {
 	}
 	strict := os.Getenv("CI") != ""
 	for t, v := range verdict {
-		if parents[t] && v != "fail" {
+		if parents[t] && v == "pass" {
 			continue // its subtests are counted
 		}
 		switch v {
@@ -81,8 +82,8 @@ func main() {
 		case "fail":
 			failed++
 		case "skip":
-			isInOtherSuite := strings.Contains(strings.Join(output[t], ""), "run by make test-integration")
-			if isInOtherSuite && !strict {
+			if isLeftOut(output[t]) {
+				leftOut++
 				break
 			}
 			skipped++
@@ -90,12 +91,38 @@ func main() {
 		}
 	}
 	printSlowest(results, *slowest)
+	if leftOut > 0 {
+		fmt.Printf("tests that only a longer run includes: %d\n", leftOut)
+	}
 	if strict && skipped > 0 {
 		fmt.Println("a test that skips itself proves nothing: skipped tests fail here")
 	}
 	fmt.Printf("%d passed, %d failed, %d skipped\n", passed, failed, skipped)
 	if failed > 0 || passed == 0 || strict && skipped > 0 {
 		os.Exit(1)
+	}
+}
+
+// isLeftOut reports whether a test's output has the message of testenv.Slow or testenv.Integration for a variable that is set.
+func isLeftOut(output []string) bool {
+	text := strings.Join(output, "")
+	for _, variable := range []string{"SKIP_SLOW", "SKIP_INTEGRATION"} {
+		if os.Getenv(variable) != "" && strings.Contains(text, variable+" is set") {
+			return true
+		}
+	}
+	return false
+}
+
+// combine returns the result of a test that two stages have run, in either order. No pass hides a failure.
+func combine(earlier, later string) string {
+	switch {
+	case earlier == "fail", later == "fail":
+		return "fail"
+	case earlier == "pass":
+		return earlier
+	default:
+		return later
 	}
 }
 
@@ -109,7 +136,7 @@ func take(e event, output map[test][]string, verdict map[test]string, parents ma
 		output[t] = append(output[t], e.Output)
 	case "pass", "fail", "skip":
 		if e.Test != "" {
-			verdict[t] = e.Action
+			verdict[t] = combine(verdict[t], e.Action)
 			if i := strings.LastIndexByte(e.Test, '/'); i > 0 {
 				parents[test{e.Package, e.Test[:i]}] = true
 			}

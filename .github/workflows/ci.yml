@@ -18,13 +18,15 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
+        # The gate, and every stage of the release run. Each stage installs what it needs.
         include:
-          - {name: static, stages: lint deadcode apidiff module}
-          - {name: quick, stages: test fuzz image}
-          - {name: race, stages: race, servers: true}
-          # These two divide the packages by one pattern, so each package is in exactly one.
-          - {name: cluster, stages: integration, servers: true, select: grep -E}
-          - {name: integration, stages: integration, servers: true, select: grep -vE}
+          - {name: gate, servers: gate}
+          - {name: static, arguments: --release lint apidiff golangci-lint deadcode module-test}
+          - {name: cluster, arguments: --release cluster, servers: release}
+          - {name: commands, arguments: --release commands, servers: release}
+          - {name: packages, arguments: --release packages, servers: release}
+          - {name: race, arguments: --release race, servers: release}
+          - {name: artifacts, arguments: --release build fuzz image-test}
     # This image has Python, a C compiler, rustup, Chromium, nginx, ip and curl.
     runs-on: ubuntu-24.04
     timeout-minutes: 120
@@ -55,18 +57,10 @@ jobs:
         if: matrix.servers
         with:
           path: ~/.cache/chancery/servers
-          key: servers-${{ hashFiles('.ci/servers', '.ci/oldest-kube', '.ci/cluster-clients', '.ci/helm', '.ci/consul', '.ci/oauth2-proxy', '.ci/prometheus', '.ci/helmfile', '.ci/previous-release', '.ci/flux/*') }}
+          key: servers-${{ matrix.servers }}-${{ hashFiles('.ci/servers', '.ci/oldest-kube', '.ci/cluster-clients', '.ci/helm', '.ci/consul', '.ci/oauth2-proxy', '.ci/prometheus', '.ci/helmfile', '.ci/previous-release', '.ci/flux/*') }}
       - name: Allow the user namespaces that the validator, the cluster tests and Chromium need
         run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
-      - name: Select the packages
-        if: matrix.select
-        run: |
-          packages=$(dirname ./.ci/*/main.go | xargs go list ./... | ${{ matrix.select }} '/runtime/deploy|/snapshot' | xargs)
-          echo "PACKAGES=$packages" >> "$GITHUB_ENV"
-      - run: .ci/run ${{ matrix.stages }}
-      - name: Test the image, which .ci/run does only as root
-        if: matrix.name == 'quick'
-        run: sudo env "PATH=$PATH" "HOME=$HOME" make image-test
+      - run: .ci/run ${{ matrix.arguments }}
 
   govulncheck:
     runs-on: ubuntu-24.04

@@ -5,6 +5,7 @@ import (
 	"testing"
 )
 
+//test:race
 func TestAccessReport(t *testing.T) {
 	in := func(apiVersion string) func(kind, name, spec string) string {
 		return func(kind, name, spec string) string {

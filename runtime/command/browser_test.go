@@ -12,6 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv/browser"
 )
 
+//test:race
 func TestDiagnosticsPageInBrowser(t *testing.T) {
 	b := browser.Start(t)
 	s := startEditedDemo(t)

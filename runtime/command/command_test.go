@@ -216,6 +216,7 @@ func TestHiddenCommandsAreNotListed(t *testing.T) {
 	}
 }
 
+//test:race
 func TestCompileWritesAllParts(t *testing.T) {
 	quiet(t)
 	dir := filepath.Join(t.TempDir(), "deep/out")
@@ -329,6 +330,8 @@ func TestCheckValidatesWithEnvoy(t *testing.T) {
 }
 
 // TestCheckWithRealEnvoy validates the quickstart.
+//
+//test:race
 func TestCheckWithRealEnvoy(t *testing.T) {
 	testenv.Envoy(t)
 	quiet(t)
@@ -345,6 +348,7 @@ func TestCheckWithRealEnvoy(t *testing.T) {
 	}
 }
 
+//test:race
 func TestInterruptedCompile(t *testing.T) {
 	quiet(t)
 	ctx, cancel := context.WithCancel(t.Context())

@@ -37,6 +37,7 @@ func runCommands(t *testing.T, repository fileTexts, cases []commandCase) {
 
 var loginPolicy = yamlObject("chancery.dev/v1alpha1", "Policy", "name: login, namespace: default", "spec: {library: require_auth}")
 
+//test:race
 func TestDiscoverReadsEachEnvironment(t *testing.T) {
 	login, tests := fileTexts{"rules/login.yaml": loginPolicy}, fileTexts{"tests/a.yaml": officeTest}
 	otherOffice := fileTexts{"tests/a.yaml": officeTest, "shop/dev/office.yaml": officeGuard("shop", "198.51.100.0/24")}
@@ -140,7 +141,7 @@ func TestDiscoverListsTheErrorsThatReviewCounts(t *testing.T) {
 }
 
 func TestDiscoverRendersCharts(t *testing.T) {
-	addToPath(t, kubetest.Program(t, "helm", "helm-3.22.1"))
+	addToPath(t, kubetest.Helm(t))
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	t.Run("each values file", func(t *testing.T) { expectErrorsOfReview(t, "", chartRepository) })
 	t.Run("named values", func(t *testing.T) { expectErrorsOfReview(t, "--values chart/values-prod.yaml", chartRepository) })

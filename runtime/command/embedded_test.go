@@ -14,6 +14,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
+//test:race
 func TestConcurrentEmbeddedCompilesEqualTheCommand(t *testing.T) {
 	const data = "../compiler/testdata/"
 	o := compiler.Options{

@@ -82,6 +82,7 @@ func replaceInFile(t *testing.T, name, old, replacement string) {
 
 const followDiff = "diff --access --follow base/cluster cluster"
 
+//test:race
 func TestFollowFindsRoutesThatOpen(t *testing.T) {
 	for name, edit := range map[string]struct{ file, old, replacement, host string }{
 		"a removed component": {"cluster/wiki.yaml", "[../office]", "[]", "wiki.example.com"},
@@ -178,7 +179,7 @@ func TestFollowAsksToRenderAKustomizationInWith(t *testing.T) {
 }
 
 func TestFollowRendersCharts(t *testing.T) {
-	helm := " --helm " + kubetest.Program(t, "helm", "helm-3.22.1")
+	helm := " --helm " + kubetest.Helm(t)
 	enterFleet(t, blogChart)
 	expectCommand(t, "", "check --follow cluster"+helm, 0, "3 routes checked")
 	replaceInFile(t, "cluster/blog.yaml", "private: true", "image: v2, private: true")

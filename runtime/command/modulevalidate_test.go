@@ -23,6 +23,8 @@ func rejectingModule() []byte {
 }
 
 // check and the admission webhook call a Wasm module's validate export for the kinds that it reads. compile does not.
+//
+//test:race
 func TestValidateExport(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string][]byte{"modules/objecting.wasm": rejectingModule(), "in/in.yaml": []byte(pageManifests)} {

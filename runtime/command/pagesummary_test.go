@@ -10,6 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
 
+//test:race
 func TestPageOpensWithRoutesByTenant(t *testing.T) {
 	b := browser.Start(t)
 	mapping := func(tenant, name, more string) string {

@@ -106,6 +106,8 @@ func TestPolicyDecisions(t *testing.T) {
 
 // On a real Envoy, a denied Mapping returns 404 and the others are served, both before and after the policies are replaced
 // in the running process. No request fails meanwhile.
+//
+//test:race
 func TestPolicySwap(t *testing.T) {
 	testenv.Envoy(t)
 	quiet(t)
@@ -286,6 +288,7 @@ func TestPolicyCommands(t *testing.T) {
 	}
 }
 
+//test:race
 func TestAdmissionReview(t *testing.T) {
 	quiet(t)
 	manifests, guardrails := copyTeams(t, 8080, 9000)

@@ -30,6 +30,7 @@ deny contains "=1+1 <img src=x>" if input.object.metadata.name == "cart"
 			exception("Mapping", "shop", 99)+exception("Mapping", "gone", 99)+exception("HTTPRoute", "orphan", 99))
 }
 
+//test:race
 func TestAuditReportsEachPolicyAndObject(t *testing.T) {
 	enterAuditRepository(t)
 	const line = "policy audit rules --from in --format "

@@ -2,6 +2,7 @@ package command
 
 import "testing"
 
+//test:race
 func TestPolicyTestReports(t *testing.T) {
 	enterRepository(t, "rules/slow.rego", slowRoutes, "rules/a,b_test.rego", `package chancery.route.slow_test
 

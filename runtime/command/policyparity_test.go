@@ -6,6 +6,7 @@ import (
 	"testing"
 )
 
+//test:race
 func TestEnforcedRulesReadTheirMetadata(t *testing.T) {
 	const route, titled = "package chancery.route.p\n", "# METADATA\n# title: first\n"
 	const denyTitle = "deny contains sprintf(\"<%s>\", [object.get(rego.metadata.rule(), \"title\", \"none\")]) if true\n"

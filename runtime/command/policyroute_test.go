@@ -94,6 +94,7 @@ func TestRoutePolicyOnWasmOutput(t *testing.T) {
 	}
 }
 
+//test:race
 func TestRoutePolicyKeepsPreviousVersion(t *testing.T) {
 	policy := func(fields string) string {
 		return fmt.Sprintf("{apiVersion: chancery.dev/v1alpha1, kind: Policy, metadata: {name: slow}, spec: {%s, rego: %q}}", fields, slowRoutes)
@@ -123,6 +124,8 @@ func TestRoutePolicyKeepsPreviousVersion(t *testing.T) {
 }
 
 // The exported files are read with the packages behind `opa check` and `opa test`.
+//
+//test:race
 func TestPolicyExport(t *testing.T) {
 	quiet(t)
 	dir := t.TempDir()
@@ -202,6 +205,8 @@ func TestHostPolicyDoesNotUncoverDefaultHost(t *testing.T) {
 }
 
 // The steps of "Roll out a policy" in docs/guides/guardrails.md, with a route that violates the policy throughout.
+//
+//test:race
 func TestPolicyRollout(t *testing.T) {
 	testenv.Integration(t)
 	rules := func(fields string) string {
@@ -248,6 +253,7 @@ func TestPolicyRollout(t *testing.T) {
 	expect("remove", "error", 404)
 }
 
+//test:race
 func TestPolicyDiffFailsWhenADenialStartsToRemove(t *testing.T) {
 	quiet(t)
 	from := "--from=" + writeFile(t, "all.yaml", everyAPI+

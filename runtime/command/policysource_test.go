@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
+//test:race
 func TestUnreadyUntilPoliciesLoad(t *testing.T) {
 	testenv.Integration(t)
 	port := backend(t, "one")

@@ -50,6 +50,7 @@ func TestBaselineDoesNotExcuseNewOrBrokenRules(t *testing.T) {
 	expectCommand(t, "", "check --baseline none .", 2)
 }
 
+//test:race
 func TestDiffOfOneRouteIsShort(t *testing.T) {
 	platform := working + yamlObject(gatewayV1, "GatewayClass", "name: vendor", "spec: {controllerName: example.com/other}") +
 		vendorGateway("lan") + vendorGateway("public") + yamlObject("v1", "Service", "name: web", "spec: {clusterIP: 10.0.0.1, ports: [{port: 80}]}") +

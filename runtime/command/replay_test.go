@@ -65,6 +65,7 @@ func jsonLine(host, cluster string) string {
 		`"upstream_cluster":%q,"downstream_local_address":"10.0.0.1:8080","x_forwarded_for":"198.51.100.9"}`+"\n", host, cluster)
 }
 
+//test:race
 func TestReplayReports(t *testing.T) {
 	const (
 		secure    = "echo '  - {name: https, port: 8443, protocol: HTTPS, tls: {certificateRefs: [{name: cert}]}}' >> m/gateway.yaml"

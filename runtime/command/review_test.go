@@ -230,7 +230,7 @@ func TestReviewReadsGit(t *testing.T) {
 }
 
 func TestReviewFollowsFluxAndArgoCD(t *testing.T) {
-	args := "cluster --offline --helm " + kubetest.Program(t, "helm", "helm-3.22.1")
+	args := "cluster --offline --helm " + kubetest.Helm(t)
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	repository := maps.Clone(fleet)
 	maps.Copy(repository, blogChart)

@@ -173,7 +173,7 @@ func addToPath(t *testing.T, program string) {
 }
 
 func TestReviewRendersCharts(t *testing.T) {
-	addToPath(t, kubetest.Program(t, "helm", "helm-3.22.1"))
+	addToPath(t, kubetest.Helm(t))
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	const prod = "--offline --values chart/values-prod.yaml"
 	dependency := fileTexts{"chart/Chart.yaml": "{apiVersion: v2, name: shop, version: 1.0.0, dependencies: [{name: db, version: 1.0.0, repository: 'https://127.0.0.1:1'}]}"}
@@ -239,7 +239,7 @@ func TestReviewRunsARenderer(t *testing.T) {
 }
 
 func TestReviewRendersWithHelmfile(t *testing.T) {
-	addToPath(t, kubetest.Program(t, "helm", "helm-3.22.1"))
+	addToPath(t, kubetest.Helm(t))
 	addToPath(t, kubetest.Program(t, "helmfile", "helmfile"))
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	enterBranch(t, chartRepository, fileTexts{"deploy/helmfile.yaml": "releases:\n- name: shop\n  chart: ../chart\n  values: [{site: a.example.com, allow: 192.0.2.0/25}]\n"})

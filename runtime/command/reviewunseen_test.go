@@ -184,6 +184,7 @@ git config remote.origin.uploadpack 'touch fetched; false'`
 	}
 }
 
+//test:race
 func TestFirstSIGTERMEndsABlockedReview(t *testing.T) {
 	self, err := os.Executable()
 	if err != nil {

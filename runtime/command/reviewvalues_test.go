@@ -27,7 +27,7 @@ const (
 )
 
 func TestReviewRendersValuesOfAnyName(t *testing.T) {
-	addToPath(t, kubetest.Program(t, "helm", "helm-3.22.1"))
+	addToPath(t, kubetest.Helm(t))
 	const prod = "chart/env/prod.yaml"
 	base, ownList := fileTexts{prod: officeValues}, fileTexts{"chart/values.yaml": officeValues, "chart/values-prod.yaml": officeValues}
 	cases := []reviewCase{
@@ -61,7 +61,7 @@ func TestReviewRendersValuesOfAnyName(t *testing.T) {
 }
 
 func TestDiscoverRendersValuesOfAnyName(t *testing.T) {
-	addToPath(t, kubetest.Program(t, "helm", "helm-3.22.1"))
+	addToPath(t, kubetest.Helm(t))
 	enterBranch(t, conditionalChart, fileTexts{"chart/values-dev.yaml": officeValues, "env/prod.yaml": officeValues, "chart/ci/a.yaml": "office: invalid"})
 	expectCommand(t, "", "check --discover", exitOK, "2 routes checked", "environments: default, env/prod.yaml\n")
 	expectCommand(t, "", "check --discover --environment chart/values.yaml", exitOK, "1 route checked")
@@ -70,7 +70,7 @@ func TestDiscoverRendersValuesOfAnyName(t *testing.T) {
 }
 
 func TestReviewGivesValuesFilesTheGuardsOfTheirEnvironment(t *testing.T) {
-	addToPath(t, kubetest.Program(t, "helm", "helm-3.22.1"))
+	addToPath(t, kubetest.Helm(t))
 	const prod, other = "chart/env/prod.yaml", "chart/env/eu.yaml"
 	guardedDev := fileTexts{
 		prod: officeValues, other: officeValues,
@@ -93,7 +93,7 @@ func TestReviewGivesValuesFilesTheGuardsOfTheirEnvironment(t *testing.T) {
 }
 
 func TestReviewListsEditsThatNoOutputShows(t *testing.T) {
-	addToPath(t, kubetest.Program(t, "helm", "helm-3.22.1"))
+	addToPath(t, kubetest.Helm(t))
 	const values = "{vpn: 192.0.2.0/24, replicas: 2}"
 	for name, deployer := range map[string]struct{ file, text string }{
 		"pipeline":  {"chart/values-prod.yaml", values},
@@ -174,7 +174,7 @@ func TestReviewSuggestsAnEnvironmentOfHelmfile(t *testing.T) {
 }
 
 func TestReviewSuspectsATemplateThatUnreadValuesCanEnable(t *testing.T) {
-	addToPath(t, kubetest.Program(t, "helm", "helm-3.22.1"))
+	addToPath(t, kubetest.Helm(t))
 	var cases []reviewCase
 	for _, values := range []string{"valuesFrom: [{kind: Secret, name: a, optional: true}]", "values: {open: '${OPEN}'}"} {
 		release := fluxObject("HelmRelease", "shop", "chart: {spec: {chart: chart, "+ownFluxSource+"}}, "+values)
@@ -188,7 +188,7 @@ func TestReviewSuspectsATemplateThatUnreadValuesCanEnable(t *testing.T) {
 }
 
 func TestReviewListsTheValuesOfARenderedController(t *testing.T) {
-	addToPath(t, kubetest.Program(t, "helm", "helm-3.22.1"))
+	addToPath(t, kubetest.Helm(t))
 	const file, open = "cluster/a.yaml", "sed -i s/--login// cluster/a.yaml"
 	reviewWithoutPath(t, fileTexts{
 		file: fluxObject("HelmRelease", "proxy", "chart: {spec: {chart: chart, "+ownFluxSource+"}}, "+
@@ -207,7 +207,7 @@ func TestReviewListsTheValuesOfARenderedController(t *testing.T) {
 }
 
 func TestDiscoverNeedsAUsedSubkeyOfGlobalOrTags(t *testing.T) {
-	addToPath(t, kubetest.Program(t, "helm", "helm-3.22.1"))
+	addToPath(t, kubetest.Helm(t))
 	enterBranch(t, conditionalChart, fileTexts{
 		"chart/Chart.yaml":                 "{apiVersion: v2, name: shop, version: 1.0.0, dependencies: [{name: db, version: 1.0.0, tags: [storage]}]}",
 		"chart/charts/db/Chart.yaml":       "{apiVersion: v2, name: db, version: 1.0.0}",

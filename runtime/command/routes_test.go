@@ -31,6 +31,7 @@ func policyFor(kind, name, fields string) string {
 		"spec: {targetRefs: [{group: gateway.networking.k8s.io, kind: "+kind+", name: "+name+"}], "+fields+"}")
 }
 
+//test:race
 func TestRoutesListsGuardsWithoutValues(t *testing.T) {
 	const providers = "providers: [{issuer: a, audiences: [a], remoteJwks: {url: 'http://127.0.0.1:1'}, requiredClaims: [{name: c, values: [s3cret]}]}]"
 	input := working + twoPortGateway + redirectRoute("orphan", "name: elsewhere") + redirectRoute("moved", "name: g") +

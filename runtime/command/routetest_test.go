@@ -45,6 +45,7 @@ func oneTest(request, expect string) string {
 	return fmt.Sprintf("tests:\n- name: t\n  request: {url: 'http://shop.test%s', %s}\n  expect: {%s}\n", path, keys, expect)
 }
 
+//test:race
 func TestRouteTestResults(t *testing.T) {
 	const web, office, away = `backend: "web.shop:80"`, "clientAddress: 192.0.2.7", "clientAddress: 198.51.100.7"
 	cases := []struct{ request, expect, result string }{
@@ -216,6 +217,7 @@ func TestBackendHasThePortNameIfItsNumberIsUnknown(t *testing.T) {
 	expectCommand(t, "", "explain in.yaml service.yaml --format test -- http://wiki.test/", exitOK, `backend: "wiki.shop:60001"`)
 }
 
+//test:race
 func TestExplainShowsRetries(t *testing.T) {
 	enterRepository(t, "in.yaml", openGateway+shopRoute("web", "public", "rules: ["+ruleTo("/", "web")+"]")+
 		shopPolicyOn("web", "retry: {attempts: 2, conditions: [connect-failure], codes: [502, 503], perTryTimeout: 1s, backoff: 50ms}"))

@@ -161,6 +161,8 @@ spec:
 
 // TestServe covers the life cycle with a real Envoy: readiness, requests, an edit, an invalid edit, its fix, status and
 // shutdown.
+//
+//test:race
 func TestServe(t *testing.T) {
 	one, two := backend(t, "one"), backend(t, "two")
 	s := start(t, map[string]string{
@@ -326,6 +328,8 @@ func TestServe(t *testing.T) {
 }
 
 // TestServeRestarts starts again over the state of the last run, and survives a killed Envoy.
+//
+//test:race
 func TestServeRestarts(t *testing.T) {
 	testenv.Integration(t)
 	one := backend(t, "one")
@@ -360,6 +364,7 @@ func launchWithoutEnvoy(t *testing.T, args ...string) *served {
 	return s
 }
 
+//test:race
 func TestServeWithoutEnvoy(t *testing.T) {
 	quiet(t)
 	dir := t.TempDir()
@@ -373,6 +378,8 @@ func TestServeWithoutEnvoy(t *testing.T) {
 }
 
 // Without usable input, serve is alive but not ready, and reports the reason.
+//
+//test:race
 func TestServeWithoutUsableInput(t *testing.T) {
 	quiet(t)
 	dir := t.TempDir()

@@ -338,6 +338,8 @@ func TestTenantNonInterferenceOnASharedAddress(t *testing.T) {
 }
 
 // TestTenantNonInterferenceOnEnvoy runs a sample through `serve`, which adds the fallback for invalid objects.
+//
+//test:race
 func TestTenantNonInterferenceOnEnvoy(t *testing.T) {
 	ports := map[uint32]int{7900: backend(t, "b")}
 	for i, free := range porttest.Free(t, 6) {

@@ -103,6 +103,7 @@ func TestTenantEndpointsOfEveryRouteAPI(t *testing.T) {
 	}
 }
 
+//test:race
 func TestTenantBackendsInACluster(t *testing.T) {
 	base := tenantCluster(t)
 	const (
@@ -194,6 +195,7 @@ func TestTenantGrantOfAServiceByDNSName(t *testing.T) {
 	}
 }
 
+//test:race
 func TestTenantEndpointFastPath(t *testing.T) {
 	const second = "10.244.0.9"
 	s := asStored(t, tenantManifests("Mapping b/x hostname: b.test, prefix: /, service: web")+endpointSlice("b/web", podOfB)).addTo(tenantCluster(t))

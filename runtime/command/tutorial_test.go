@@ -45,7 +45,7 @@ func TestTutorials(t *testing.T) {
 		}
 		t.Run(guide.Name, func(t *testing.T) {
 			t.Parallel()
-			shell := tutorialShell(t, guides, map[string]string{"helm": kubetest.Program(t, "helm", "helm-3.22.1")})
+			shell := tutorialShell(t, guides, map[string]string{"helm": kubetest.Helm(t)})
 			expectReachedRoutesArePublic(t, shell)
 			switch guide.Name {
 			case "envoy-gateway-migration":

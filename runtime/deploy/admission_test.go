@@ -35,6 +35,7 @@ func (g *gateway) reviews(outcome string) float64 {
 	return g.metric(`chancery_admission_reviews_total{verdict="` + outcome + `"}`)
 }
 
+//test:race
 func TestDryRunReportsEffects(t *testing.T) {
 	c, client, ns, port := newFixture(t)
 	g, author := guarded(t, c, client, ns, port)
@@ -130,6 +131,7 @@ deny contains {"msg": "bypass_auth is not for you", "path": "spec.bypass_auth"} 
 warn contains {"msg": "a rewrite surprises", "path": "spec.rewrite"} if input.object.spec.rewrite == "/surprise/"
 `
 
+//test:race
 func TestPoliciesChangeObjectsInWebhook(t *testing.T) {
 	c, client, ns, port := newFixture(t)
 	dir := t.TempDir()
@@ -319,6 +321,7 @@ func must(t *testing.T, o *unstructured.Unstructured) []byte {
 	return text
 }
 
+//test:race
 func TestCertificatesAreRenewedUnderLoad(t *testing.T) {
 	c, client, ns, port := newFixture(t)
 	_, author := guarded(t, c, client, ns, port)

@@ -93,6 +93,7 @@ func (a *applier) syncWithHelm(objects objectList) {
 
 // syncWithFlux returns a line for each object that it has changed.
 func (a *applier) syncWithFlux(before, after objectList) string {
+	testenv.Slow(a.t) // flux-sync is built from source.
 	apply, prune := write(a.t, a.stream(after)), write(a.t, a.stream(staleObjects(before, after)))
 	return string(a.runProgram(kubetest.Program(a.t, "flux-sync", "flux-sync"), a.kubeconfig, apply, prune))
 }

@@ -24,10 +24,10 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
 
-// helm runs Helm, which is built from the version that .ci/helm names, and returns what it wrote.
+// helm runs Helm, and returns what it wrote.
 func helm(t testing.TB, args ...string) (string, error) {
 	t.Helper()
-	return helmOfVersion(t, "3.22.1", args...)
+	return helmOfVersion(t, kubetest.HelmVersion, args...)
 }
 
 func helmOfVersion(t testing.TB, version string, args ...string) (string, error) {

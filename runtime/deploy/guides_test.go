@@ -84,7 +84,7 @@ func startGuideCluster(t *testing.T, guides []*guidetest.Guide) *guideCluster {
 
 	self, err := os.Executable()
 	c.check(err)
-	programs := map[string]string{"chancery": self, "helm": kubetest.Program(t, "helm", "helm-3.22.1")}
+	programs := map[string]string{"chancery": self, "helm": kubetest.Helm(t)}
 	for _, name := range []string{"kubectl", "etcdctl", "etcdutl"} {
 		programs[name] = kubetest.Program(t, name, "kubectl-1.34.3-etcd-3.6.8")
 	}

@@ -19,6 +19,8 @@ const rejectedByEnvoy = `%REQ(a?b?c)%`
 
 // TestEnvoyRejectionIsInStatus checks that the status has the error of the validating Envoy or, without a validator, of the
 // serving Envoy.
+//
+//test:race
 func TestEnvoyRejectionIsInStatus(t *testing.T) {
 	for name, x := range map[string]struct {
 		args []string

@@ -145,6 +145,7 @@ func (a *author) try(o *unstructured.Unstructured) (string, error) {
 	return a.warned.take(), err
 }
 
+//test:race
 func TestAdmission(t *testing.T) {
 	c, client, ns, port := newFixture(t)
 	_, author := guarded(t, c, client, ns, port)

@@ -52,6 +52,7 @@ func webhookPaths(t *testing.T, client *kubetest.Client) (paths []string) {
 // The webhook server keeps running during the rollback, as a pod of this version does.
 func TestEachInstallerKeepsTheSecretPathAndRollsBack(t *testing.T) {
 	t.Parallel()
+	testenv.Slow(t) // The gate has no kubectl.
 	released := filepath.Dir(previousRelease(t))
 	helmSteps := func(version string) [3]string {
 		helm := kubetest.Program(t, "helm", "helm-"+version)
@@ -63,7 +64,7 @@ func TestEachInstallerKeepsTheSecretPathAndRollsBack(t *testing.T) {
 		return [3]string{apply + released + "/install.yaml", apply + "install.yaml", apply + released + "/install.yaml"}
 	}
 	for name, steps := range map[string][3]string{
-		"Helm 3": helmSteps("3.22.1"), "Helm 4": helmSteps(newestHelm),
+		"Helm 3": helmSteps(kubetest.HelmVersion), "Helm 4": helmSteps(newestHelm),
 		"client-side apply": kubectlSteps(""), "server-side apply": kubectlSteps("--server-side"),
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -44,8 +44,8 @@ func PaceTraffic() { time.Sleep(Effort[time.Duration](8, 8, 2) * time.Millisecon
 // soaking is read at startup, because tests clear Chancery's environment variables.
 var soaking = os.Getenv("CHANCERY_SOAK") != ""
 
-// Effort selects how many seeds or steps a test runs, or for how long: short with -short, as in `make test`, soak in `make soak`,
-// and usual otherwise, as in CI.
+// Effort selects how many seeds or steps a test runs, or for how long: short with -short, as in `make test` and the gate, soak in
+// `make soak`, and usual otherwise, as in the release run.
 func Effort[T any](short, usual, soak T) T {
 	switch {
 	case soaking:
@@ -60,8 +60,22 @@ func Effort[T any](short, usual, soak T) T {
 // Integration marks a test that `make test` leaves to `make test-integration`. A plain `go test` runs it.
 func Integration(t testing.TB) {
 	t.Helper()
-	if os.Getenv("SKIP_INTEGRATION") != "" {
-		t.Skip("run by make test-integration")
+	skipIfSet(t, "SKIP_INTEGRATION", "make test-integration")
+}
+
+// Slow marks a test that the gate leaves to the release run. A plain `go test` runs it. Each costly fixture calls Slow, and so does
+// any other test that takes over 20 CPU seconds with -short.
+func Slow(t testing.TB) {
+	t.Helper()
+	Integration(t)
+	skipIfSet(t, "SKIP_SLOW", "make test-release")
+}
+
+// skipIfSet names the variable in its message, so that .ci/tally can tell this skip from that of a test that cannot run.
+func skipIfSet(t testing.TB, variable, command string) {
+	t.Helper()
+	if os.Getenv(variable) != "" {
+		t.Skipf("%s is set; `%s` runs this test", variable, command)
 	}
 }
 

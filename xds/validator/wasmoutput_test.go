@@ -221,6 +221,8 @@ const (
 
 // TestInvalidWasmOutput injects faults that only a Wasm module of the xds phase can produce. Each must be harmless, or be
 // detected by a rule or the validator. The test also checks how Envoy reacts to the unchecked resources.
+//
+//test:norace
 func TestInvalidWasmOutput(t *testing.T) {
 	testenv.Integration(t)
 	cert, key := keyPair(t)

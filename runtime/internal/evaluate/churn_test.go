@@ -290,6 +290,8 @@ func randomEvent(rng *rand.Rand, kind string) string {
 }
 
 // The reference has a new compiler for each step, and retries every rejected version.
+//
+//test:norace
 func TestEventsEqualAFreshCompile(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(testenv.Effort(6, 6, 24)) {

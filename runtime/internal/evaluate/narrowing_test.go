@@ -169,6 +169,8 @@ func lostTargets(given *snapshot.Snapshot, r *translators.Result, baseline *lost
 
 // TestNarrowedWorkEqualsFullWork checks the steps that skip unchanged routes: attaching policies, comparing access, and the search
 // for lost targets.
+//
+//test:norace
 func TestNarrowedWorkEqualsFullWork(t *testing.T) {
 	t.Parallel()
 	for seed := range testenv.Effort[uint64](2, 6, 200) {
@@ -188,6 +190,8 @@ func TestNarrowedWorkEqualsFullWork(t *testing.T) {
 }
 
 // TestNarrowedWorkAfterRareEdits has the edits that a few seeds do not produce.
+//
+//test:norace
 func TestNarrowedWorkAfterRareEdits(t *testing.T) {
 	t.Parallel()
 	route := func(namespace, path string) string {

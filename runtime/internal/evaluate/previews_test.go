@@ -128,6 +128,7 @@ func (c *sharedCluster) expectFreshOutcome(t *testing.T, event string) []string 
 	return got
 }
 
+//test:norace
 func TestMovedNamespaceUpdatesItsReaders(t *testing.T) {
 	t.Parallel()
 	for name, objects := range ownerDependencies() {
@@ -148,6 +149,8 @@ func TestMovedNamespaceUpdatesItsReaders(t *testing.T) {
 }
 
 // Namespaces and their objects change in any order, and also in one batch.
+//
+//test:norace
 func TestPreviewsEqualAFreshCompile(t *testing.T) {
 	t.Parallel()
 	var objects []string

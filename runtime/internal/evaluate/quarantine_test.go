@@ -11,6 +11,8 @@ import (
 )
 
 // Each letter of a state is a Mapping on which the policy is slow (s) or quick (q).
+//
+//test:norace
 func TestQuarantineDependsOnlyOnTheInput(t *testing.T) {
 	// This counts as about 11,000 steps, and takes little time.
 	work := `text := "` + strings.Repeat("x", 7000) + `"; concat(text, split("` + strings.Repeat("0", 101) + `", "")) == ""`

@@ -56,6 +56,8 @@ func TestBroken(t *testing.T) {
 }
 
 // TestBig reads texts that are too big or too deep to keep as files.
+//
+//test:norace
 func TestBig(t *testing.T) {
 	testenv.Integration(t)
 	good := mapping("good", "/") + "---\n"

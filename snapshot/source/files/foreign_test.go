@@ -66,6 +66,7 @@ func (p *heapProbe) Read([]byte) (int, error) {
 	return 0, io.EOF
 }
 
+//test:norace
 func TestLargeListIsStreamed(t *testing.T) {
 	payload := strings.Repeat("QUJD", 25_000)
 	const route = `{"apiVersion":"getambassador.io/v3alpha1","kind":"Mapping","metadata":{"name":"last"},"spec":{"prefix":"/","service":"s"}}`

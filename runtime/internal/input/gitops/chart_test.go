@@ -26,11 +26,9 @@ var webChart = tree{
 	"charts/web/templates/hook.yaml": manifestOf("gateway.networking.k8s.io/v1", "HTTPRoute", "name: hook, annotations: {helm.sh/hook: pre-delete}", "spec: {}"),
 }
 
-func realHelm(t *testing.T) string { return kubetest.Program(t, "helm", "helm-3.22.1") }
-
 func TestChartInADirectoryIsRendered(t *testing.T) {
 	t.Parallel()
-	withHelm := Options{Helm: &helm.Program{Path: realHelm(t)}}
+	withHelm := Options{Helm: &helm.Program{Path: kubetest.Helm(t)}}
 	cases := map[string]followCase{
 		"values, in Flux's order": {
 			files: tree{"cluster/a.yaml": helmReleaseOf("web", localChart+", targetNamespace: shop, values: {b: b3, d: {e: e3}}, commonMetadata: {labels: {team: shop}}, valuesFrom: "+
@@ -126,7 +124,7 @@ func TestLocalCopyOfAChartCanLinkWithinItsClone(t *testing.T) {
 	clone := webChart.with(tree{"LICENSE": "text", "charts/web/LICENSE": "-> ../../LICENSE"}).write(t, t.TempDir())
 	runCases(t, map[string]followCase{"the copy of a chart repository": {
 		files:   tree{"cluster/a.yaml": argoApplication("shop", "source: {repoURL: 'https://127.0.0.1:1', chart: web}")},
-		options: Options{Helm: &helm.Program{Path: realHelm(t)}, LocalCopies: []LocalCopy{{URL: "https://127.0.0.1:1", Dir: filepath.Join(clone, "charts")}}},
+		options: Options{Helm: &helm.Program{Path: kubetest.Helm(t)}, LocalCopies: []LocalCopy{{URL: "https://127.0.0.1:1", Dir: filepath.Join(clone, "charts")}}},
 		routes:  []string{"shop/shop a0.b0.c0.e0"}}})
 }
 
@@ -161,7 +159,7 @@ func TestReleaseWithoutHelmIsAGap(t *testing.T) {
 // loggingHelm returns a program that runs the real helm, and a function that counts the runs of a subcommand.
 func loggingHelm(t *testing.T) (path string, runs func(subcommand string) int) {
 	dir := t.TempDir()
-	tree{"helm": "#!/bin/sh\necho \"$1\" >> " + dir + "/log\nexec " + realHelm(t) + " \"$@\"\n"}.write(t, dir)
+	tree{"helm": "#!/bin/sh\necho \"$1\" >> " + dir + "/log\nexec " + kubetest.Helm(t) + " \"$@\"\n"}.write(t, dir)
 	return filepath.Join(dir, "helm"), func(subcommand string) int {
 		log, _ := os.ReadFile(filepath.Join(dir, "log"))
 		return strings.Count(string(log), subcommand)
@@ -175,7 +173,7 @@ func TestChartsArePulledAndRenderedOnce(t *testing.T) {
 	registry := strings.TrimSuffix(registrytest.Start(t).Tag, ":latest")
 	var pushed []byte
 	for _, args := range []string{"package charts/web", "repo index .", "push web-1.2.3.tgz " + registry + " --plain-http"} {
-		command := exec.Command(realHelm(t), strings.Fields(args)...)
+		command := exec.Command(kubetest.Helm(t), strings.Fields(args)...)
 		command.Dir, command.Env = published, []string{"HOME=" + t.TempDir()}
 		output, err := command.CombinedOutput()
 		if err != nil {
@@ -238,7 +236,7 @@ func TestLocalCopyReplacesAnArgoArtifact(t *testing.T) {
 		{charts, charts, "charts"},
 	} {
 		files := webChart.with(tree{"cluster/a.yaml": argoApplication("shop", "source: {repoURL: '"+c.repoURL+"', chart: web, targetRevision: 1.2.3}")})
-		options := Options{Helm: &helm.Program{Path: realHelm(t), Offline: true}, LocalCopies: []LocalCopy{{URL: c.key, Dir: c.dir, InRepository: true}}}
+		options := Options{Helm: &helm.Program{Path: kubetest.Helm(t), Offline: true}, LocalCopies: []LocalCopy{{URL: c.key, Dir: c.dir, InRepository: true}}}
 		if r := (followCase{options: options}).render(t, files.write(t, t.TempDir())); len(routesOf(r)) != 1 {
 			t.Errorf("%+v gives the problems %q", c, problemsOf(r))
 		}

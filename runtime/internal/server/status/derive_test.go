@@ -99,6 +99,8 @@ var platform = []string{
 }
 
 // A new leader must derive the statuses that the previous one wrote.
+//
+//test:norace
 func TestOutcomesEqualThoseOfANewLeader(t *testing.T) {
 	t.Parallel()
 	templates := strings.Split(strings.NewReplacer(

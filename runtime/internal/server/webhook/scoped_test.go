@@ -219,6 +219,8 @@ func startModule(t *testing.T, binary []byte) translators.Extender {
 }
 
 // Each case has an edit whose outcome depends on one tie, or on one reason for a whole review. Random edits follow it.
+//
+//test:norace
 func TestScopedReviewEqualsTheWholeOne(t *testing.T) {
 	t.Parallel()
 	type steps = []any
@@ -339,6 +341,7 @@ deny contains "claimed" if { input.origin.name == "b"; data.chancery.index.host_
 	}
 }
 
+//test:norace
 func TestScopedReviewCompilesTheSameObjectsInAnyCluster(t *testing.T) {
 	t.Parallel()
 	c := newComparedCluster(t, nil)

@@ -1,4 +1,4 @@
-// Package consultest runs a real Consul agent for tests; `make servers` builds it.
+// Package consultest runs a real Consul agent for tests; `make release-servers` builds it.
 package consultest
 
 import (
@@ -26,9 +26,10 @@ type Agent struct {
 	kill func()
 }
 
-// Start starts an agent, which ends with the test.
+// Start starts an agent, which ends with the test. It makes the test slow, because Consul is built from source.
 func Start(t testing.TB, datacenter string) *Agent {
 	t.Helper()
+	testenv.Slow(t)
 	a := &Agent{t: t, Datacenter: datacenter, port: porttest.Free(t, 4)}
 	a.Address = "127.0.0.1:" + strconv.Itoa(a.port[0])
 	client, err := consul.NewClient(&consul.Config{Address: a.Address})

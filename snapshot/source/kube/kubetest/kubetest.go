@@ -27,8 +27,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
 
-// versions names the directory that .ci/servers builds into.
-const versions = "kube-1.36.3-etcd-3.6.8"
+// versions names the default directory of .ci/servers. The release run selects a newer API server with CHANCERY_SERVERS.
+const versions = "kube-1.34.3-etcd-3.6.8"
 
 // Cluster is one API server with its etcd.
 type Cluster struct {
@@ -70,10 +70,10 @@ func Shared(t testing.TB) *Cluster {
 	return shared
 }
 
-// Dedicated starts a cluster for one test, with additional API server flags. It skips or fails like Shared.
+// Dedicated starts a cluster for one test, with additional API server flags. It makes the test slow, and skips or fails like Shared.
 func Dedicated(t testing.TB, flags ...string) *Cluster {
 	t.Helper()
-	testenv.Integration(t)
+	testenv.Slow(t)
 	c, err := Start(flags...)
 	requireStarted(t, err)
 	t.Cleanup(c.Close)
@@ -83,6 +83,7 @@ func Dedicated(t testing.TB, flags ...string) *Cluster {
 // Oldest starts a cluster of the oldest supported Kubernetes version for one test. .ci/oldest-kube installs its API server.
 func Oldest(t testing.TB) *Cluster {
 	t.Helper()
+	testenv.Slow(t)
 	c, err := startWith(Program(t, "kube-apiserver", "kube-1.29.4"), nil)
 	requireStarted(t, err)
 	t.Cleanup(c.Close)

@@ -8,7 +8,10 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// Program returns the path of a program that one of the scripts of .ci has built, such as ("helm", "helm-3.22.1"). The test
+// HelmVersion is conda-forge's newest version of Helm 3, which .ci/helm installs.
+const HelmVersion = "3.19.0"
+
+// Program returns the path of a program that one of the scripts of .ci has built, such as ("helm", "helm-4.2.0"). The test
 // is skipped where it has not been built; in continuous integration (CI is set) it fails.
 func Program(t testing.TB, name, folder string) string {
 	t.Helper()
@@ -23,9 +26,15 @@ func Program(t testing.TB, name, folder string) string {
 	}
 	path := filepath.Join(cache, "chancery", "servers", folder, name)
 	if _, err := os.Stat(path); err != nil {
-		testenv.Missing(t, name+" has not been built; run `make servers`")
+		testenv.Missing(t, name+" has not been built; run `make servers`, or for a slow test `make release-servers`")
 	}
 	return path
+}
+
+// Helm returns the path of the Helm that most tests use.
+func Helm(t testing.TB) string {
+	t.Helper()
+	return Program(t, "helm", "helm-"+HelmVersion)
 }
 
 // Background runs a program until kill is called or the test ends. output returns the end of what it wrote.
