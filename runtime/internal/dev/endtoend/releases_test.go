@@ -1,16 +1,13 @@
 package endtoend
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
 	"maps"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -62,10 +59,10 @@ func TestAccessEqualsThatOfThePreviousRelease(t *testing.T) {
 	released := cmp.Or(*oldRelease, filepath.Dir(previousRelease(t)))
 	t.Parallel()
 	c := &releaseComparison{t: t, asked: map[string]int{}}
-	c.builds[0] = build{program: filepath.Join(released, "chancery"), state: t.TempDir()}
+	c.builds[0] = releasedBuild(t, released)
 	c.builds[1] = build{state: t.TempDir()}
 	if *newRelease != "" {
-		c.builds[1].program = filepath.Join(*newRelease, "chancery")
+		c.builds[1] = releasedBuild(t, *newRelease)
 	}
 	for _, in := range servedSites() {
 		c.compareOnEnvoy(in)
@@ -271,36 +268,4 @@ func (s guardedSite) outcome(target string, headers ...string) string {
 		return requestServed
 	}
 	return requestRejected
-}
-
-// build runs the commands of one version.
-type build struct {
-	// program is empty for this version, whose commands run in the test's process to save their start.
-	program string
-	// state keeps the machine code of the Wasm modules.
-	state string
-}
-
-func (b build) run(t *testing.T, command string, flags []string, args ...string) (code int, stdout, stderr string) {
-	args = slices.Concat([]string{command, "--envoy=none", "--state-dir=" + b.state}, flags, args)
-	if b.program == "" {
-		return runCommand(t, args...)
-	}
-	var out, errs bytes.Buffer
-	process := exec.CommandContext(t.Context(), b.program, args...)
-	process.Stdout = &out
-	process.Stderr = &errs
-	if err := process.Run(); process.ProcessState == nil {
-		t.Errorf("%s: %v", b.program, err)
-	}
-	return process.ProcessState.ExitCode(), out.String(), errs.String()
-}
-
-// decode reads a command's JSON. It ignores the exit code, because many inputs have errors on purpose.
-func (b build) decode(t *testing.T, output any, command string, flags []string, args ...string) error {
-	code, stdout, stderr := b.run(t, command, flags, append(args, "--format=json")...)
-	if err := json.Unmarshal([]byte(stdout), output); err != nil {
-		return fmt.Errorf("%s %s exits with %d, and prints no JSON: %w\n%.1000s", cmp.Or(b.program, "this build's"), command, code, err, stderr)
-	}
-	return nil
 }
