@@ -8,6 +8,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/compare"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
 	"github.com/chancery-gateway/chancery/runtime/internal/preview"
+	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -15,7 +16,7 @@ func TestChangedSettingsReplaceAWrittenRouteButNotAGeneratedOne(t *testing.T) {
 	t.Parallel()
 	ref := func(kind, name string) snapshot.Ref { return snapshot.Ref{Kind: kind, Namespace: "shop", Name: name} }
 	written, custom := ref("HTTPRoute", "web"), ref("App", "admin")
-	var r review.Report
+	r := review.Report{Summary: &report.Coverage{}}
 	r.Settings = []plan.Change{{Field: "ipAllow", Routes: []plan.Subject{{Object: written}, {Object: custom}}}}
 	r.Routes = []preview.RouteChange{
 		{Change: compare.Changed, Object: written},
