@@ -84,9 +84,14 @@ var releasedVersions = []releasedVersion{
 // releaseOf returns the version 0.MINOR.0.
 func releaseOf(minor int) releasedVersion { return releasedVersions[minor-1] }
 
-// forReleasesSince runs a subtest such as 0.13.0 for the version 0.MINOR.0 and each later one.
+// forReleasesSince runs a subtest such as 0.13.0 for the version 0.MINOR.0 and each later one. With -short it takes only that
+// version and the last, whose fixture has the routes of all versions before it.
 func forReleasesSince(t *testing.T, minor int, test func(t *testing.T, release releasedVersion)) {
 	for _, release := range releasedVersions[minor-1:] {
+		isBetween := release.minor > minor && release.minor < len(releasedVersions)
+		if testing.Short() && isBetween {
+			continue
+		}
 		t.Run(fmt.Sprintf("0.%d.0", release.minor), func(t *testing.T) { test(t, release) })
 	}
 }
