@@ -48,11 +48,13 @@ include .ci/checks.mk
 
 # With SHORT= `make test` runs as many seeds as the release run.
 SHORT ?= -short
+# With SKIP_SLOW= `make test-integration` also runs slow tests, on the gate's API server.
+SKIP_SLOW ?= 1
 # More flags for go test, such as -count=1 or -run.
 TESTFLAGS ?=
 # Each test binary of runtime links most of the program. So a plain `make test` takes only these two from there.
 QUICK_PACKAGES := ./runtime/internal/dev/smoke ./runtime/internal/dev/golden \
-	./translators/... ./wasm/... ./xds/... ./policies/... ./snapshot/... $(TOOLS)
+	./translators/... ./wasm/... ./xds/... ./policies/... ./snapshot/...
 # These start first, so that the others run while they wait.
 LONGEST_PACKAGES := ./runtime/deploy ./runtime/internal/dev/endtoend ./runtime/command
 # $(call packages_or,DEFAULT) is PACKAGES if the user has set it.
@@ -97,7 +99,7 @@ mutation-test: envoy ## remove clauses from a sample of the conditions in PACKAG
 	@$(prefer_downloaded_envoy); GO="$(GO)" $(GO) run ./.ci/mutate $(MUTATION_FLAGS) $(PACKAGES)
 
 test-integration: envoy servers ## run all tests that are not slow, also those with an API server, Helm or Chromium
-	@export SKIP_SLOW=1; $(call run_tests,$(GO) test $(SHORT),$(ALL_PACKAGES))
+	@export SKIP_SLOW=$(SKIP_SLOW); $(call run_tests,$(GO) test $(SHORT),$(ALL_PACKAGES))
 
 test-release: envoy release-servers ## run every test, with more seeds and the newest API server
 	@$(use_newest_api_server); $(call run_tests,$(GO) test,$(ALL_PACKAGES))

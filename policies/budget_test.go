@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 // costly takes about 11,000 steps for each Mapping and never denies.
@@ -24,6 +26,7 @@ func manyMappings(n int) string {
 }
 
 func TestBudgetBelongsToOnePolicy(t *testing.T) {
+	testenv.Integration(t)
 	s := snapshotOf(t, manyMappings(300))
 	for mode, quarantined := range map[string]bool{"dryrun": true, "warn": true, "audit": true, "deny": false} {
 		a := admitter(rules("cheap.rego", cheap, "costly.rego", costly("enforcement: "+mode)))

@@ -183,6 +183,7 @@ func TestOptionsEndNoJoinOfHosts(t *testing.T) {
 
 func TestMergesAndTakesFromWarmEqualCold(t *testing.T) {
 	t.Parallel()
+	testenv.Integration(t)
 	rng := rand.New(rand.NewPCG(142, 1))
 	pick := func(values ...string) string { return values[rng.IntN(len(values))] }
 	now := time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC)

@@ -133,6 +133,7 @@ func TestEditsKeepSharedRouteConfigs(t *testing.T) {
 }
 
 func TestCopiesAreReportedWithoutTheSetting(t *testing.T) {
+	testenv.Integration(t)
 	const hosts = 130
 	c := newCompiler()
 	first := compileText(t, c, customerDomains("mapping", hosts, 0))

@@ -295,6 +295,7 @@ func reusing(last, next *snapshot.Snapshot) *snapshot.Snapshot {
 
 func TestRandomEditsAcrossTheHeapLimit(t *testing.T) {
 	t.Parallel()
+	testenv.Integration(t)
 	tenants := []string{"shop", "blog"}
 	closings, openings := 0, 0
 	for seed := range uint64(testenv.Effort(2, 4, 100)) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/envoy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -15,6 +16,7 @@ import (
 // TestOwnResourcesPassTheChecksForExtensions ensures that a Wasm module is not blamed for the parts of a resource that it leaves alone.
 func TestOwnResourcesPassTheChecksForExtensions(t *testing.T) {
 	t.Parallel()
+	testenv.Integration(t)
 	files, err := filepath.Glob("../testdata/cases/*/input.yaml")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no cases: %v", err)

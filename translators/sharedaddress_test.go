@@ -333,6 +333,7 @@ func expandChoices(rng *rand.Rand, template string) string {
 // TestPropertiesOfSharedHosts is TestProperties for a Gateway that serves Ingresses. Envoy also rejects a repeated domain.
 func TestPropertiesOfSharedHosts(t *testing.T) {
 	t.Parallel()
+	testenv.Integration(t)
 	for seed := range uint64(testenv.Effort(4, 12, 100)) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		warm, s := newSharingCompiler(), load(t, "in.yaml", sharingBase()+sharingGateway("*.example.com"))

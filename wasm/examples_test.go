@@ -142,7 +142,7 @@ func TestExamples(t *testing.T) {
 
 // TestExamplesEquivalence runs every example metered, plain and in the interpreter: the bytes are the same.
 func TestExamplesEquivalence(t *testing.T) {
-	testenv.Integration(t)
+	testenv.Slow(t)
 	for _, e := range examples() {
 		t.Run(e.name, func(t *testing.T) {
 			module := build(t, e.name)

@@ -45,6 +45,6 @@ jobs:
       - name: Follow the README's examples to their end
         if: ${{ !cancelled() }}
         # That test also covers `routes --discover`, and needs none of the servers.
-        run: make --old-file=servers test-integration PACKAGES=./runtime/command TESTFLAGS='-run ^TestReadme'
+        run: make --old-file=servers test-integration SKIP_SLOW= PACKAGES=./runtime/command TESTFLAGS='-run ^TestReadme'
       - run: make test
         if: ${{ !cancelled() }}

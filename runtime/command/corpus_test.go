@@ -31,7 +31,7 @@ spec: {hostname: "*", prefix: /sound/, service: web}
 // TestCorpus compiles each broken input together with valid objects. It expects one clear diagnostic, the right exit code,
 // no panic, and all valid objects in the output.
 func TestCorpus(t *testing.T) {
-	testenv.Integration(t)
+	testenv.Slow(t)
 	quiet(t)
 	type input struct{ name, content, code string }
 	var inputs []input

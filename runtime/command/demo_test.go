@@ -17,7 +17,7 @@ import (
 
 // TestReadme follows the README's examples and the guide to incidents in the directory of a running demo.
 func TestReadme(t *testing.T) {
-	testenv.Integration(t)
+	testenv.Slow(t)
 	d := startDemo(t)
 	// Without a path, the demo writes the quickstart there itself, but with fixed ports.
 	if err := os.CopyFS(filepath.Join(d.tourDir, "quickstart"), os.DirFS(d.dir)); err != nil {

@@ -86,7 +86,7 @@ func newEditComparer(t *testing.T) func(t *testing.T, old, now string) editResul
 }
 
 func TestEditsWithBundledModules(t *testing.T) {
-	testenv.Integration(t)
+	testenv.Slow(t)
 	quiet(t)
 	compare := newEditComparer(t)
 	for name, c := range partialRouteEdits() {

@@ -59,7 +59,7 @@ func runText(t *testing.T, args ...string) (int, string) {
 // TestModuleCommands follows an author's workflow, with its error cases: new, build, inspect, verify, test, run, bench,
 // sign.
 func TestModuleCommands(t *testing.T) {
-	testenv.Integration(t)
+	testenv.Slow(t)
 	dir := newModule(t, "greeter")
 	module := filepath.Join(dir, "module.wasm")
 	t.Setenv("CHANCERY_STATE_DIR", t.TempDir())

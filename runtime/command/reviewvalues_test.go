@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 // conditionalChart has a route whose address list depends on values, and a second guard that depends on the cluster's APIs.
@@ -93,6 +94,7 @@ func TestReviewGivesValuesFilesTheGuardsOfTheirEnvironment(t *testing.T) {
 }
 
 func TestReviewListsEditsThatNoOutputShows(t *testing.T) {
+	testenv.Slow(t)
 	addToPath(t, kubetest.Helm(t))
 	const values = "{vpn: 192.0.2.0/24, replicas: 2}"
 	for name, deployer := range map[string]struct{ file, text string }{

@@ -29,7 +29,7 @@ func TestMain(m *testing.M) {
 // TestTutorials follows each guide that needs no cluster. TestClusterGuides in runtime/deploy follows the others.
 func TestTutorials(t *testing.T) {
 	t.Parallel()
-	testenv.Integration(t)
+	testenv.Slow(t)
 	guides := slices.DeleteFunc(guidetest.ReadAll(t, "../.."), (*guidetest.Guide).NeedsCluster)
 	guides = slices.DeleteFunc(guides, (*guidetest.Guide).SyncsRepository) // TestGitOpsGuides follows these.
 	guides = slices.DeleteFunc(guides, (*guidetest.Guide).NeedsDemo)       // TestReadme follows it.

@@ -65,6 +65,7 @@ func TestRangeThatLeavesAListLeavesEveryRoute(t *testing.T) {
 
 // The test's client is in the list "near", and an outsider for "office".
 func TestLossOfTheListsPolicyAdmitsNoOutsider(t *testing.T) {
+	testenv.Slow(t)
 	c, client, ns, port := newFixture(t)
 	definitions, err := deploy.OwnDefinitions()
 	if err != nil {

@@ -323,6 +323,7 @@ func must(t *testing.T, o *unstructured.Unstructured) []byte {
 
 //test:race
 func TestCertificatesAreRenewedUnderLoad(t *testing.T) {
+	testenv.Slow(t)
 	c, client, ns, port := newFixture(t)
 	_, author := guarded(t, c, client, ns, port)
 	address := regexp.MustCompile(`127\.0\.0\.1:\d+`).FindString(author.hook)

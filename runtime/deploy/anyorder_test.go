@@ -81,6 +81,7 @@ func (a *guardedApp) get(ctx context.Context, user string) (status int, body str
 
 // TestGuardedApplicationInEveryOrder has one application for each API and order. All of them take each step together.
 func TestGuardedApplicationInEveryOrder(t *testing.T) {
+	testenv.Slow(t)
 	c, client, ns, port := newFixture(t)
 	definitions, err := deploy.OwnDefinitions()
 	if err != nil {

@@ -38,6 +38,7 @@ func TestChartSetsMaxWithdrawnPercent(t *testing.T) {
 }
 
 func TestReplicasHoldRevisions(t *testing.T) {
+	testenv.Slow(t)
 	dir, ns := t.TempDir(), strings.ToLower(t.Name())
 	rules, module := filepath.Join(dir, "p.rego"), filepath.Join(dir, "v.wasm")
 	deny := func(name string) {

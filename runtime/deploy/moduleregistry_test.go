@@ -51,6 +51,7 @@ func siteModule(ns, backend string, version int) []byte {
 }
 
 func TestRevertedTagSurvivesRegistryOutage(t *testing.T) {
+	testenv.Slow(t)
 	t.Setenv("DOCKER_CONFIG", t.TempDir())
 	p := startReplicas(t, string(modules.Definition)+"\n---\n"+strings.ReplaceAll(pages, "pages.example.com", "replicas.example.com"))
 	server := httptest.NewServer(registry.New(registry.Logger(log.New(io.Discard, "", 0))))

@@ -44,6 +44,7 @@ spec:
 
 // TestRegoTranslatorUnderTraffic changes a Translator in every way while two replicas serve an open and a guarded route.
 func TestRegoTranslatorUnderTraffic(t *testing.T) {
+	testenv.Slow(t)
 	c, client, ns, port := newFixture(t)
 	definitions, err := deploy.OwnDefinitions()
 	if err != nil {

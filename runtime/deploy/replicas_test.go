@@ -243,6 +243,7 @@ func versionModule(ns, version string) []byte {
 }
 
 func TestReplicasShareRevisions(t *testing.T) {
+	testenv.Slow(t)
 	dir, ns := t.TempDir(), strings.ToLower(t.Name())
 	rules, module := filepath.Join(dir, "p.rego"), filepath.Join(dir, "v.wasm")
 	release := func(n int) {

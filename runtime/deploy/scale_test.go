@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
 
@@ -96,6 +97,7 @@ var stageSum = regexp.MustCompile(`(?m)^chancery_stage_duration_seconds_sum\{sta
 const scaleVariable = "DEPLOY_TEST_SCALE"
 
 func TestAtScale(t *testing.T) {
+	testenv.Slow(t)
 	scale := 500
 	if text := os.Getenv(scaleVariable); text != "" {
 		var err error

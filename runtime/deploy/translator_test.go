@@ -16,6 +16,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/modules"
 	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
 )
 
@@ -44,6 +45,7 @@ spec:
 // CRDs of its custom kinds are installed later. A valid version replaces it. A broken version is rejected with the reason in the
 // Translator's status, while the valid one keeps serving. Reverting the Translator rolls the module back.
 func TestTranslator(t *testing.T) {
+	testenv.Slow(t)
 	c, client, ns, port := newFixture(t)
 	client.Apply(string(modules.Definition))
 	dir := t.TempDir()

@@ -16,6 +16,7 @@ import (
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
@@ -125,6 +126,7 @@ func TestMergeChainsAfterAnExtension(t *testing.T) {
 
 // TestMatcherEqualsChainMatch serves each listener twice, with and without a matcher.
 func TestMatcherEqualsChainMatch(t *testing.T) {
+	testenv.Integration(t)
 	// A chain is "transport|server name|result". The result is "tcp" for passthrough, "clear", or the Server header over TLS.
 	const named = "tls|*.a.test|one tls|*.b.a.test|two tls|Exact.a.test|two tls|pass.a.test|tcp raw_buffer|raw.a.test|clear |any.a.test|three " +
 		"|both.test|one tls|both.test|two tls|*.pass.test|tcp tls|web.pass.test|one"

@@ -224,7 +224,7 @@ const (
 //
 //test:norace
 func TestInvalidWasmOutput(t *testing.T) {
-	testenv.Integration(t)
+	testenv.Slow(t)
 	cert, key := keyPair(t)
 	_, otherKey := keyPair(t)
 	v := open(t, nil)

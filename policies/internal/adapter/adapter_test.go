@@ -13,6 +13,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies/supply"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/source/files"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 const (
@@ -152,6 +153,7 @@ func denied(t *testing.T, s *policies.Supply) string {
 }
 
 func TestBrokenConstraintAffectsOnlyItself(t *testing.T) {
+	testenv.Integration(t)
 	const rule = `package p\nviolation[1] { true }`
 	valid := template("T", `rego: "`+rule+`"`)
 	scoped := func(action, point string) string {

@@ -11,7 +11,7 @@ import (
 
 // This test is not in package deploy, whose tests run in a network namespace: running controller-gen needs the module proxy.
 func TestCRDsAreFresh(t *testing.T) {
-	testenv.Integration(t) // The first run builds controller-gen, which takes over a minute.
+	testenv.Slow(t) // The first run builds controller-gen, which takes over a minute.
 	expectFresh(t, "crds.yaml", definitions)
 }
 

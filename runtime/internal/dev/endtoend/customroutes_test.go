@@ -256,7 +256,7 @@ func testCustomRouteAdmitsNoMoreThanHandWrittenOne(t *testing.T, members string)
 }
 
 func TestCustomRouteAdmitsNoMoreThanHandWrittenOneOnEnvoy(t *testing.T) {
-	testenv.Integration(t)
+	testenv.Slow(t)
 	for seed, api := range customRouteAPIs {
 		t.Run(api, func(t *testing.T) {
 			t.Parallel()

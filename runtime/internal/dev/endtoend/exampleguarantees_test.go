@@ -307,6 +307,7 @@ func (e *manualExample) check(t *testing.T, m mistake, hasHistory bool, valid *t
 // history. It also adds each guard together with an error elsewhere in its object.
 func TestMistakesInExamplesKeepTheGuarantees(t *testing.T) {
 	t.Parallel()
+	testenv.Slow(t)
 	covered, total := map[string]bool{}, 0
 	for _, e := range manualExamples(t) {
 		for _, m := range e.mistakes {

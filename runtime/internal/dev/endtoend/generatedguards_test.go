@@ -102,7 +102,7 @@ func officeSite(port, backend int) string {
 
 // The test's client is outside the range that each failing version asks for.
 func TestGeneratedGuardFailsClosed(t *testing.T) {
-	testenv.Integration(t)
+	testenv.Slow(t)
 	const k = officeKind
 	wide, narrow := k.adds("app/made", adminTarget, admitsClient), k.adds("app/made", adminTarget, rejectsClient)
 	for name, failure := range map[string]string{

@@ -17,7 +17,7 @@ import (
 
 func TestClaimsCloseWithLookups(t *testing.T) {
 	t.Parallel()
-	testenv.Integration(t)
+	testenv.Slow(t)
 	for _, unit := range []string{"object", "namespace"} {
 		members := strings.ReplaceAll(withLookups, "object", unit)
 		t.Run(unit+"/scenarios", func(t *testing.T) { testFailedCustomObjectClosesItsClaim(t, members) })

@@ -54,7 +54,7 @@ func put(t testing.TB, path string, content []byte) {
 // TestModules adds a Wasm module to the watched directory of a running Chancery, and replaces it under traffic without a failed
 // request. A broken version is rejected with its reason while the live one keeps serving. One command rolls back.
 func TestModules(t *testing.T) {
-	testenv.Integration(t)
+	testenv.Slow(t)
 	const header = `{"settings": {"label": "team", "header": "x-team"}, "shadow": {}, "grant": {"phases": ["ir"], "reads": ["*"], "writes": [{"kind": "ir/VirtualHost"}], "namespaces": ["*"], "limits": {"milliseconds": 60000}}}`
 	first := wasmtest.Example(t, "header", "1.0.0")
 	second := wasmtest.Example(t, "header", "1.1.0", "(settings.Header, value)", `(settings.Header, "second " + value)`)

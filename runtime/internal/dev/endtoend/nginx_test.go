@@ -184,7 +184,7 @@ func lineAfter(text, prefix string) string {
 }
 
 func TestIngressNginx(t *testing.T) {
-	testenv.Integration(t)
+	testenv.Slow(t)
 	testenv.Envoy(t)
 	ports, ca, modules := porttest.Free(t, 3), newTestCA(t), t.TempDir()
 	put(t, filepath.Join(modules, "ingress-nginx.wasm"), wasmtest.Example(t, "../../ingressnginx", "1.0.0"))

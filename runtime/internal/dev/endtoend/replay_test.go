@@ -54,7 +54,7 @@ func expectEffects(t *testing.T, dir string, old recording, now []string, mayMis
 
 func TestReplayAgreesWithEnvoy(t *testing.T) {
 	t.Parallel()
-	testenv.Integration(t)
+	testenv.Slow(t)
 	site, recordings := newReplayedSite(t, 1), map[string]recording{}
 	formats := []string{"attribution", "JSON", "Text"}
 	for _, format := range formats {

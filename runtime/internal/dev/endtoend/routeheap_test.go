@@ -23,7 +23,7 @@ func forEachNumber(n int, mark, separator, format string) string {
 
 // Each product is compared with a gateway that has only the Tenant. The gateway has one listener, because further ones do not count.
 func TestEstimateOfRoutesIsNearEnvoysHeap(t *testing.T) {
-	testenv.Integration(t)
+	testenv.Slow(t)
 	t.Parallel()
 	list := func(n int, format string) string { return forEachNumber(n, "#", ", ", format) }
 	route := func(name, host, rules string) string {

@@ -139,7 +139,7 @@ func TestAdmittedEditDeniesNoServedRoute(t *testing.T) {
 }
 
 func TestAdmittedEditOfTranslatedKindDeniesNoServedRoute(t *testing.T) {
-	testenv.Integration(t)
+	testenv.Slow(t)
 	rejected := editAtRandom(t, startModules(t), translatedObjects(), testenv.Effort[uint64](8, 8, 100))
 	for _, kind := range []string{"SecurityPolicy", "BackendTrafficPolicy", "App", "AllowList", "RoutePolicy"} {
 		if rejected[kind] == 0 {

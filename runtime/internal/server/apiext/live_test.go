@@ -19,6 +19,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/server/apiext"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 // written are realistic objects that use the fields in which the versions differ.
@@ -274,6 +275,7 @@ func (b *fixture) deleteSecret(t *testing.T) {
 // When the CA is about to expire, one replica renews it. All replicas then present certificates from the new CA, and no request
 // fails.
 func TestRenewalUnderLoad(t *testing.T) {
+	testenv.Slow(t)
 	b := sharedFixture(t)
 	var ago atomic.Int64
 	now := func() time.Time { return time.Now().Add(-time.Duration(ago.Load())) }
@@ -320,6 +322,7 @@ func (b *fixture) deleteSecretIfPresent(t *testing.T) {
 
 // Deleting the Secret creates a new CA without a failed apply. If a replica is terminated or killed, the other one takes over.
 func TestReplicaChurnUnderLoad(t *testing.T) {
+	testenv.Slow(t)
 	b := sharedFixture(t)
 	one, two := b.apiext(t), b.apiext(t)
 	l := b.load(t, "replicas")

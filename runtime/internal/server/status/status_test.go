@@ -23,6 +23,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/source/kube"
 	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/frontend/emissary"
 	"github.com/chancery-gateway/chancery/translators/frontend/ingress"
@@ -251,6 +252,7 @@ func TestStatusOfObjects(t *testing.T) {
 }
 
 func TestBulkWritesAndLeaderChange(t *testing.T) {
+	testenv.Slow(t)
 	c, client, ns := newFixture(t)
 	one := start(t, c, ns, "one")
 	kubetest.Eventually(t, waitTimeout, "a leader", func(context.Context) bool { return one.Leading() })
