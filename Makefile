@@ -64,7 +64,8 @@ ALL_PACKAGES = $(call packages_or,$(LONGEST_PACKAGES) $(LINT_PACKAGES))
 JOBS ?= $(shell echo $$(( $$(getconf _NPROCESSORS_ONLN) + 1 )))
 # Chancery and its tests look on PATH first. Another Envoy there may have another version, or be the Python package's script.
 prefer_downloaded_envoy = if command -v envoy >/dev/null; then PATH=$$(cd $$(dirname $(ENVOY_BINARY)) && pwd):$$PATH; fi
-use_newest_api_server = CHANCERY_SERVERS=$$(GO="$(GO)" .ci/servers --newest); export CHANCERY_SERVERS
+# kubetest then takes the API server and Helm of `make release-servers`.
+release_environment = unset SKIP_INTEGRATION SKIP_SLOW; export NEWEST_SERVERS=1
 RESULTS ?= out/$@.json
 # $(call run_tests,COMMAND,PACKAGES) runs a command with the flags of go test, and keeps its events in RESULTS. `make lint` runs go vet.
 run_tests = mkdir -p $(dir $(RESULTS)) && $(prefer_downloaded_envoy) && \
@@ -99,17 +100,17 @@ mutation-test: envoy ## remove clauses from a sample of the conditions in PACKAG
 	@$(prefer_downloaded_envoy); GO="$(GO)" $(GO) run ./.ci/mutate $(MUTATION_FLAGS) $(PACKAGES)
 
 test-integration: envoy servers ## run all tests that are not slow, also those with an API server, Helm or Chromium
-	@export SKIP_SLOW=$(SKIP_SLOW); $(call run_tests,$(GO) test $(SHORT),$(ALL_PACKAGES))
+	@unset SKIP_INTEGRATION; export SKIP_SLOW=$(SKIP_SLOW); $(call run_tests,$(GO) test $(SHORT),$(ALL_PACKAGES))
 
 test-release: envoy release-servers ## run every test, with more seeds and the newest API server
-	@$(use_newest_api_server); $(call run_tests,$(GO) test,$(ALL_PACKAGES))
+	@$(release_environment); $(call run_tests,$(GO) test,$(ALL_PACKAGES))
 
 conformance: ## run the official Gateway API suite against the current kubeconfig, with its report in out/conformance
 	@GO="$(GO)" .ci/conformance/run out/conformance -gateway-class '$(GATEWAY_CLASS)' -version $(VERSION) \
 		-usable-address '$(USABLE_ADDRESS)' -unusable-address '$(UNUSABLE_ADDRESS)' $(CONFORMANCE_FLAGS)
 
 race: envoy release-servers ## run the tests of concurrent code, or all of PACKAGES, under the race detector (needs a C compiler)
-	@$(use_newest_api_server); export CGO_ENABLED=1 GORACE=atexit_sleep_ms=0; \
+	@$(release_environment); export CGO_ENABLED=1 GORACE=atexit_sleep_ms=0; \
 		$(call run_tests,$(if $(call packages_or),$(GO) test -race,GO="$(GO)" .ci/race),$(call packages_or))
 
 fuzz: ## run each fuzzer of PACKAGES that matches FUZZ for FUZZTIME
@@ -118,7 +119,7 @@ fuzz: ## run each fuzzer of PACKAGES that matches FUZZ for FUZZTIME
 	    echo "== $$dir $$name"; (cd "$$dir" && $(GO) test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZTIME) .); done; done; done
 
 soak: envoy release-servers ## run all tests with all seeds, 5,000 routes in a cluster, and SOAK for each load test
-	$(use_newest_api_server); $(prefer_downloaded_envoy); CHANCERY_SOAK=$(SOAK) DEPLOY_TEST_SCALE=5000 $(GO) test -count=1 -timeout 3h $(TESTFLAGS) $(LINT_PACKAGES)
+	$(release_environment); $(prefer_downloaded_envoy); CHANCERY_SOAK=$(SOAK) DEPLOY_TEST_SCALE=5000 $(GO) test -count=1 -timeout 3h $(TESTFLAGS) $(LINT_PACKAGES)
 
 bench: build $(ENVOY) ## measure the figures of docs/performance.md (all Go benchmarks instead: PACKAGES=./...)
 	-@$(MAKE) -s $(CACHE)/bin/chancery-$(RELEASE)
@@ -195,8 +196,9 @@ servers: ## install the programs that tests use, and build etcd and the previous
 	@GO="$(GO)" .ci/previous-release
 	@cd "$${TMPDIR:-/tmp}" && $(GO) mod download sigs.k8s.io/gateway-api@v1.6.3
 
-release-servers: servers ## add the programs that only slow tests use, and the newest API server
+release-servers: servers ## add the programs that only slow tests use, and the newest API server and Helm 3
 	@GO="$(GO)" .ci/servers --newest
+	@GO="$(GO)" .ci/helm --newest
 	@.ci/oldest-kube
 	@GO="$(GO)" .ci/cluster-clients
 	@GO="$(GO)" .ci/consul

@@ -27,7 +27,7 @@ import (
 // helm runs Helm, and returns what it wrote.
 func helm(t testing.TB, args ...string) (string, error) {
 	t.Helper()
-	return helmOfVersion(t, kubetest.HelmVersion, args...)
+	return helmOfVersion(t, kubetest.HelmVersion(), args...)
 }
 
 func helmOfVersion(t testing.TB, version string, args ...string) (string, error) {

@@ -64,7 +64,7 @@ func TestEachInstallerKeepsTheSecretPathAndRollsBack(t *testing.T) {
 		return [3]string{apply + released + "/install.yaml", apply + "install.yaml", apply + released + "/install.yaml"}
 	}
 	for name, steps := range map[string][3]string{
-		"Helm 3": helmSteps(kubetest.HelmVersion), "Helm 4": helmSteps(newestHelm),
+		"Helm 3": helmSteps(kubetest.HelmVersion()), "Helm 4": helmSteps(newestHelm),
 		"client-side apply": kubectlSteps(""), "server-side apply": kubectlSteps("--server-side"),
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -27,9 +27,6 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv/porttest"
 )
 
-// versions names the default directory of .ci/servers. The release run selects a newer API server with CHANCERY_SERVERS.
-const versions = "kube-1.34.3-etcd-3.6.8"
-
 // Cluster is one API server with its etcd.
 type Cluster struct {
 	dir             string // of the binaries
@@ -99,7 +96,7 @@ func requireStarted(t testing.TB, err error) {
 	}
 }
 
-var errAbsent = errors.New("kube-apiserver and etcd have not been built; `make servers` does")
+var errAbsent = errors.New("kube-apiserver and etcd have not been built; `make servers` does, or for the release run `make release-servers`")
 
 // binaryDir returns the directory of the binaries.
 func binaryDir() (string, error) {
@@ -113,7 +110,7 @@ func binaryDir() (string, error) {
 			}
 			cache = filepath.Join(home, ".cache")
 		}
-		dir = filepath.Join(cache, "chancery", "servers", versions)
+		dir = filepath.Join(cache, "chancery", "servers", serverVersions())
 	}
 	for _, name := range []string{"etcd", "kube-apiserver"} {
 		if _, err := os.Stat(filepath.Join(dir, name)); err != nil {

@@ -8,8 +8,24 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// HelmVersion is conda-forge's newest version of Helm 3, which .ci/helm installs.
-const HelmVersion = "3.19.0"
+// usesNewest reports whether the tests take the newest servers, as in the release run. The gate takes those of conda-forge.
+func usesNewest() bool { return os.Getenv("NEWEST_SERVERS") != "" }
+
+// serverVersions returns the name of the directory of .ci/servers.
+func serverVersions() string {
+	if usesNewest() {
+		return "kube-1.36.3-etcd-3.6.8"
+	}
+	return "kube-1.34.3-etcd-3.6.8"
+}
+
+// HelmVersion returns the version of Helm 3 that most tests use. .ci/helm installs it.
+func HelmVersion() string {
+	if usesNewest() {
+		return "3.22.1"
+	}
+	return "3.19.0"
+}
 
 // Program returns the path of a program that one of the scripts of .ci has built, such as ("helm", "helm-4.2.0"). The test
 // is skipped where it has not been built; in continuous integration (CI is set) it fails.
@@ -34,7 +50,7 @@ func Program(t testing.TB, name, folder string) string {
 // Helm returns the path of the Helm that most tests use.
 func Helm(t testing.TB) string {
 	t.Helper()
-	return Program(t, "helm", "helm-"+HelmVersion)
+	return Program(t, "helm", "helm-"+HelmVersion())
 }
 
 // Background runs a program until kill is called or the test ends. output returns the end of what it wrote.
