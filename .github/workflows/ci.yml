@@ -57,7 +57,7 @@ jobs:
         if: matrix.servers
         with:
           path: ~/.cache/chancery/servers
-          key: servers-${{ matrix.servers }}-${{ hashFiles('.ci/servers', '.ci/oldest-kube', '.ci/cluster-clients', '.ci/helm', '.ci/consul', '.ci/oauth2-proxy', '.ci/prometheus', '.ci/helmfile', '.ci/previous-release', '.ci/flux/*') }}
+          key: servers-${{ matrix.servers }}-${{ hashFiles('.ci/servers', '.ci/oldest-kube', '.ci/cluster-clients', '.ci/helm', '.ci/consul', '.ci/oauth2-proxy', '.ci/prometheus', '.ci/helmfile', '.ci/previous-release', '.ci/batch/*', '.ci/flux/*') }}
       - name: Allow the user namespaces that the validator, the cluster tests and Chromium need
         run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run ${{ matrix.arguments }}
