@@ -16,8 +16,7 @@ import (
 const editsPerHold = 4
 
 func TestHeldRequestsSurviveEdits(t *testing.T) {
-	testenv.Slow(t)
-	onBothEnvoys(t, func(t *testing.T, args ...string) {
+	slowOnBothEnvoys(t, func(t *testing.T, args ...string) {
 		s := startEditedSite(t, args)
 		s.servers.relayVerifier(t, s.chancery.state)
 		s.await(editedParts...)
@@ -88,8 +87,7 @@ func (s *editedSite) restart() {
 }
 
 func TestEditsUnderLoadKeepEveryOutcome(t *testing.T) {
-	testenv.Slow(t)
-	onBothEnvoys(t, func(t *testing.T, args ...string) {
+	slowOnBothEnvoys(t, func(t *testing.T, args ...string) {
 		s := startEditedSite(t, args)
 		s.await(editedParts...)
 		load := s.startLoad()

@@ -25,12 +25,11 @@ import (
 // TestRecipesOnEnvoy adds each Translator of docs/guides/translator-recipes.md to a running gateway, and removes it again.
 func TestRecipesOnEnvoy(t *testing.T) {
 	t.Parallel()
-	testenv.Slow(t)
 	recipes := readRecipes(t)
 	if len(recipes) != len(recipeChecks) {
 		t.Fatalf("the page has %d recipes, and the test has %d checks", len(recipes), len(recipeChecks))
 	}
-	onBothEnvoys(t, func(t *testing.T, args ...string) {
+	slowOnBothEnvoys(t, func(t *testing.T, args ...string) {
 		t.Parallel()
 		isOldest := len(args) > 0
 		s := startRecipeSite(t, recipes, args...)

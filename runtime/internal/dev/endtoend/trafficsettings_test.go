@@ -24,6 +24,17 @@ func onBothEnvoys(t *testing.T, test func(t *testing.T, args ...string)) {
 	t.Run("oldest", func(t *testing.T) { test(t, "--envoy", testenv.OldestEnvoy(t)) })
 }
 
+// slowOnBothEnvoys is onBothEnvoys for a slow test. The gate keeps its run on the oldest Envoy, which fewer tests cover.
+func slowOnBothEnvoys(t *testing.T, test func(t *testing.T, args ...string)) {
+	onBothEnvoys(t, func(t *testing.T, args ...string) {
+		isNewest := len(args) == 0
+		if isNewest {
+			testenv.Slow(t)
+		}
+		test(t, args...)
+	})
+}
+
 // serviceOf returns a Service with an endpoint for each backend.
 func serviceOf(name string, backends ...*backend) string {
 	documents := []string{service(name, backends[0])}
