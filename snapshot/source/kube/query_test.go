@@ -14,7 +14,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/source/kube/kubetest"
 )
 
-// The integration suite checks the same rules through an API server.
+// Other tests of this package check the same rules through an API server.
 func TestSnapshotsFollowEventsAndSurviveErrors(t *testing.T) {
 	t.Parallel()
 	source := &Source{state: newClusterState(), log: slog.New(slog.DiscardHandler), wake: make(chan struct{}, 1)}
