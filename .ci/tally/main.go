@@ -46,7 +46,7 @@ func main() {
 	verdict := map[test]string{}
 	parents := map[test]bool{}
 	failedIn := map[string]bool{}
-	passed, failed, skipped, leftOut := 0, 0, 0, 0
+	var passed, failed, skipped, leftOut int
 	var results []event
 	started := map[test]time.Time{}
 	in := bufio.NewReaderSize(os.Stdin, 1<<20)
@@ -92,7 +92,10 @@ func main() {
 	}
 	printSlowest(results, *slowest)
 	if leftOut > 0 {
-		fmt.Printf("tests that only a longer run includes: %d\n", leftOut)
+		fmt.Printf("left out of this run: %d; `make test-integration SKIP_SLOW=` includes them\n", leftOut)
+	}
+	if passed+failed == 0 {
+		fmt.Println("no test ran, which counts as a failure")
 	}
 	if strict && skipped > 0 {
 		fmt.Println("a test that skips itself proves nothing: skipped tests fail here")

@@ -40,15 +40,16 @@ func events(results ...string) string {
 
 func TestOnlyTheSkipsOfItsTierPassARun(t *testing.T) {
 	const slow, integration = "skip A SKIP_SLOW is set", "skip A SKIP_INTEGRATION is set"
+	const oneLeftOut = "left out of this run: 1; `make test-integration SKIP_SLOW=` includes them\n"
 	const release, gate, quick = "CI=true", "CI=true SKIP_SLOW=1", "CI=true SKIP_INTEGRATION=1"
 	for name, c := range map[string]struct {
 		environment, input, want string
 		fails                    bool
 	}{
-		"a slow test in the gate":           {gate, events(slow), "includes: 1\n1 passed, 0 failed, 0 skipped", false},
+		"a slow test in the gate":           {gate, events(slow), oneLeftOut + "1 passed, 0 failed, 0 skipped", false},
 		"a slow test in the release run":    {release, events(slow), "1 passed, 0 failed, 1 skipped", true},
 		"a missing program in the gate":     {gate, events("skip A no Helm"), "1 passed, 0 failed, 1 skipped", true},
-		"an integration test in make test":  {quick, events(integration), "includes: 1\n1 passed, 0 failed, 0 skipped", false},
+		"an integration test in make test":  {quick, events(integration), oneLeftOut + "1 passed, 0 failed, 0 skipped", false},
 		"a test that no stage has run":      {gate, events(integration), "1 passed, 0 failed, 1 skipped", true},
 		"a test that a later stage has run": {gate, events(integration, "pass A"), "2 passed, 0 failed, 0 skipped", false},
 		"stages in the other order":         {gate, events("pass A", integration), "2 passed, 0 failed, 0 skipped", false},

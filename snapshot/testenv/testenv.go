@@ -67,8 +67,9 @@ func Integration(t testing.TB) {
 // any other test that takes over 20 CPU seconds with -short.
 func Slow(t testing.TB) {
 	t.Helper()
-	Integration(t)
-	skipIfSet(t, "SKIP_SLOW", "make test-release")
+	const command = "make test-integration SKIP_SLOW="
+	skipIfSet(t, "SKIP_INTEGRATION", command)
+	skipIfSet(t, "SKIP_SLOW", command)
 }
 
 // skipIfSet names the variable in its message, so that .ci/tally can tell this skip from that of a test that cannot run.
