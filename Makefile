@@ -32,8 +32,6 @@ GATEWAY_CLASS ?= chancery
 # For the conformance test of static addresses: one that the cluster's load balancer can assign, and one that it cannot.
 USABLE_ADDRESS ?=
 UNUSABLE_ADDRESS ?= 192.0.2.1
-# The release that `make bench` compares with.
-RELEASE := c4752e7
 
 # The path is relative, because make would split the checkout's path at a space.
 CACHE := .cache
@@ -122,18 +120,13 @@ soak: envoy release-servers ## run all tests with all seeds, 5,000 routes in a c
 	$(release_environment); $(prefer_downloaded_envoy); CHANCERY_SOAK=$(SOAK) DEPLOY_TEST_SCALE=5000 $(GO) test -count=1 -timeout 3h $(TESTFLAGS) $(LINT_PACKAGES)
 
 bench: build $(ENVOY) ## measure the figures of docs/performance.md (all Go benchmarks instead: PACKAGES=./...)
-	-@$(MAKE) -s $(CACHE)/bin/chancery-$(RELEASE)
 	@$(MAKE) -s dist PLATFORMS=$$($(GO) env GOHOSTOS)/$$($(GO) env GOHOSTARCH)
 	@GO="$(GO)" $(GO) run ./.ci/bench -archive out/dist/*-$$($(GO) env GOHOSTARCH).tar.gz \
-		-release "$$(ls $(CACHE)/bin/chancery-$(RELEASE))" -previous "$$(GO="$(GO)" .ci/previous-release)/chancery" -envoy $(ENVOY_BINARY) $(BENCH_FLAGS) \
+		-previous "$$(GO="$(GO)" .ci/previous-release)/chancery" -envoy $(ENVOY_BINARY) $(BENCH_FLAGS) \
 		$(if $(filter command environment,$(origin PACKAGES)),$(PACKAGES))
 
 sizing: bin/chancery $(ENVOY) ## measure the memory of a pod for the table in docs/performance.md#sizing (needs Linux)
 	@$(GO) run ./.ci/bench -sizing -envoy $(ENVOY_BINARY) $(SIZING_FLAGS)
-
-$(CACHE)/bin/chancery-$(RELEASE):
-	source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && \
-		git archive $(RELEASE) | tar -x -C "$$source" && $(GO) build -C "$$source" -o "$(abspath $@)" .
 
 generate: ## regenerate the CRDs, manifests, schemas and the reference pages in docs/
 	$(GO) generate ./...

@@ -26,9 +26,6 @@ func (r *results) measureCommands() {
 		r.measure("check", *binary, "check", *input)
 		r.measure("check-policies", *binary, "check", *input, "--policies", policies)
 		r.measure("compile", *binary, "compile", *input, "-o", out)
-		if *release != "" {
-			r.measure("compile-release", *release, "compile", *input, "-o", out)
-		}
 	}
 	for range min(*runs, 3) { // Each takes up to a minute.
 		r.measure("compile-100000", *binary, "compile", *largeInput, "-o", out)
@@ -44,7 +41,7 @@ func runCommand(program string, args ...string) map[string]float64 {
 	cmd := exec.Command(program, append(args, "--envoy", "none", "--timings")...)
 	cmd.Stderr = &stderr
 	err := cmd.Run()
-	var timings struct{ LowerNanos, LinkNanos, EmitNanos, Objects float64 }
+	var timings struct{ Objects float64 }
 	for line := range bytes.Lines(stderr.Bytes()) {
 		if line[0] == '{' {
 			err = json.Unmarshal(line, &timings) // policies may deny objects; the objects column shows that
@@ -60,6 +57,5 @@ func runCommand(program string, args ...string) map[string]float64 {
 	}
 	return map[string]float64{
 		"cpu-ms": (state.UserTime() + state.SystemTime()).Seconds() * 1e3, "peak-MiB": peak, "objects": timings.Objects,
-		"lower-link-emit-ms": (timings.LowerNanos + timings.LinkNanos + timings.EmitNanos) / 1e6,
 	}
 }

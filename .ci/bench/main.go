@@ -20,7 +20,6 @@ import (
 
 var (
 	binary      = flag.String("chancery", "bin/chancery", "binary to measure")
-	release     = flag.String("release", "", "binary of the reference release")
 	previous    = flag.String("previous", "", "binary of the previous release")
 	archive     = flag.String("archive", "", "archive that make dist writes for this platform")
 	input       = flag.String("input", "", "manifest with 10,000 Mappings (default: generated)")

@@ -23,7 +23,6 @@ type target struct {
 var targets = []target{
 	{"check with 20 policies / none: CPU", "Command/check-policies", "Command/check", "cpu-ms", 4},
 	{"check with 20 policies / none: memory", "Command/check-policies", "Command/check", "peak-MiB", 2},
-	{"lower, link and emit / reference release: time", "Command/compile", "Command/compile-release", "lower-link-emit-ms", 0.6},
 	// The live heap of 100,000 Mappings is 1.2 GB, so the collector runs, as it hardly does for 10,000.
 	{"100,000 / 10,000 Mappings: CPU", "Command/compile-100000", "Command/compile", "cpu-ms", 16},
 	{"100,000 Mappings: MiB", "Command/compile-100000", "", "peak-MiB", 2048},

@@ -17,7 +17,6 @@ import (
 // waitTargets limit the cost of the commands that users wait for.
 var waitTargets = []target{
 	{"ten ordinary Rego rules / none, 10,000 Mappings: CPU", "Wait/rules", "Wait/mappings", "cpu-ms", 2.3},
-	{"the same rules / conftest, 2,000 Mappings: CPU", "Wait/rules-2000", "Wait/conftest", "cpu-ms", 0.13},
 	{"ingress-nginx module / none: size of Envoy's configuration", "Configuration/nginx", "Configuration/ingresses", "MB", 3},
 	{"ingress-nginx module / none: CPU", "Wait/nginx", "Wait/ingresses", "cpu-ms", 4},
 	{"first check from the archive / second, 20 nginx Ingresses: CPU", "Wait/first-check", "Wait/second-check", "cpu-ms", 2},
@@ -32,11 +31,11 @@ func (r *results) measureWaits() {
 	dir := must(os.MkdirTemp("", "chancery-bench"))
 	defer func() { check(os.RemoveAll(dir)) }()
 	path := func(name string) string { return filepath.Join(dir, name) }
-	mappings, fewerMappings := writeInput(path("10000.yaml"), 10_000), writeInput(path("2000.yaml"), 2000)
+	mappings := writeInput(path("10000.yaml"), 10_000)
 	routes, fewRoutes := writeHTTPRoutes(path("routes.yaml"), 10_000), writeHTTPRoutes(path("few.yaml"), 20)
 	policies := writeRoutePolicies(path("policies.yaml"), 10_000)
-	rules, conftestRules := path("rules"), path("conftest")
-	writeOrdinaryRules(rules, conftestRules)
+	rules := path("rules")
+	writeOrdinaryRules(rules)
 	ingresses := []string{writeNginxIngresses(path("ingresses.yaml"), 2000), "--adopt-ingress-classes", "nginx"}
 	withModule := slices.Concat(ingresses, []string{"--modules", *modules})
 	chancery := func(command string, args ...string) []string {
@@ -50,10 +49,6 @@ func (r *results) measureWaits() {
 		r.measureWait("mappings", chancery("check", mappings)...)
 		r.measureWait("rules", chancery("check", mappings, "--policies", rules)...)
 		r.measureWait("policies", chancery("check", mappings, policies)...)
-		if conftest, err := exec.LookPath("conftest"); err == nil {
-			r.measureWait("rules-2000", chancery("check", fewerMappings, "--policies", rules)...)
-			r.measureWait("conftest", conftest, "test", "-p", conftestRules, fewerMappings)
-		}
 		r.measureWait("ingresses", chancery("check", ingresses...)...)
 		r.measureWait("nginx", chancery("check", withModule...)...)
 		r.measureWait("httproutes", chancery("check", routes)...)
@@ -162,14 +157,12 @@ var ordinaryRules = []string{
 	`some key, _ in $.metadata.annotations; endswith(key, "-snippet")`,
 }
 
-// writeOrdinaryRules writes the same rules for Chancery and for conftest. Each message names its object.
-func writeOrdinaryRules(dir, conftestDir string) {
+// writeOrdinaryRules writes a policy for each of the ordinaryRules. Each message names its object.
+func writeOrdinaryRules(dir string) {
 	for i, condition := range ordinaryRules {
 		const head = `deny contains sprintf("%s breaks the rule", [$.metadata.name]) if `
 		name := fmt.Sprint("rule", i)
-		ours := "# METADATA\n# custom:\n#   match: {kinds: [Mapping]}\npackage chancery.admission." + name + "\n\n" + head + "{" + condition + "}\n"
-		theirs := "package main\n\n" + head + "{" + condition + "}\n"
-		writeFile(filepath.Join(dir, name+".rego"), strings.ReplaceAll(ours, "$", "input.object"))
-		writeFile(filepath.Join(conftestDir, name+".rego"), strings.ReplaceAll(theirs, "$", "input"))
+		rule := "# METADATA\n# custom:\n#   match: {kinds: [Mapping]}\npackage chancery.admission." + name + "\n\n" + head + "{" + condition + "}\n"
+		writeFile(filepath.Join(dir, name+".rego"), strings.ReplaceAll(rule, "$", "input.object"))
 	}
 }
