@@ -11,24 +11,33 @@ import (
 	"syscall"
 )
 
+var commandTargets = []target{
+	{"check with 20 policies / none: CPU", "Command/check-policies", "Command/check", "cpu-ms", 4},
+	{"check with 20 policies / none: memory", "Command/check-policies", "Command/check", "peak-MiB", 2},
+	// The live heap of 100,000 Mappings is 1.2 GB, so the collector runs, as it hardly does for 10,000.
+	{"100,000 / 10,000 Mappings: CPU", "Command/compile-100000", "Command/compile", "cpu-ms", 16},
+	{"100,000 Mappings: MiB", "Command/compile-100000", "", "peak-MiB", 2048},
+}
+
 // measureCommands runs whole processes in turn, and keeps the lowest of each measurement.
 func (r *results) measureCommands() {
 	dir := must(os.MkdirTemp("", "chancery-bench"))
 	defer os.RemoveAll(dir)
-	if *input == "" {
-		*input = writeInput(filepath.Join(dir, "10000.yaml"), 10_000)
+	mappings, manyMappings := *input, *largeInput
+	if mappings == "" {
+		mappings = writeInput(filepath.Join(dir, "10000.yaml"), 10_000)
 	}
-	if *largeInput == "" {
-		*largeInput = writeInput(filepath.Join(dir, "100000.yaml"), 100_000)
+	if manyMappings == "" {
+		manyMappings = writeInput(filepath.Join(dir, "100000.yaml"), 100_000)
 	}
 	out, policies := filepath.Join(dir, "out"), writePolicies(filepath.Join(dir, "policies"))
 	for range *runs {
-		r.measure("check", *binary, "check", *input)
-		r.measure("check-policies", *binary, "check", *input, "--policies", policies)
-		r.measure("compile", *binary, "compile", *input, "-o", out)
+		r.measure("check", *binary, "check", mappings)
+		r.measure("check-policies", *binary, "check", mappings, "--policies", policies)
+		r.measure("compile", *binary, "compile", mappings, "-o", out)
 	}
 	for range min(*runs, 3) { // Each takes up to a minute.
-		r.measure("compile-100000", *binary, "compile", *largeInput, "-o", out)
+		r.measure("compile-100000", *binary, "compile", manyMappings, "-o", out)
 	}
 }
 

@@ -1,5 +1,6 @@
-// Command bench measures Chancery against the limits in targets.go and waits.go. With packages as arguments, it runs all of their Go
-// benchmarks instead. It writes its tables to out/bench.txt and the numbers to out/bench.json, and fails if a benchmark does.
+// Command bench measures Chancery against the limits of its parts. With packages as arguments, it runs all of their Go benchmarks
+// instead. It writes its tables to out/bench.txt and the numbers to out/bench.json. It then fails if a benchmark has failed, or if a
+// target was missed twice.
 package main
 
 import (
@@ -52,40 +53,15 @@ func main() {
 		return
 	}
 	r := &results{numbers: map[string]map[string]float64{}}
+	targets := r.measureParts(selectedParts())
 	var text strings.Builder
-	if flag.NArg() > 0 {
-		r.goTest(append([]string{"-bench", ".", "-benchmem"}, flag.Args()...)...)
-		print(&text, r.order, r.numbers)
-	} else if *onlyReviews {
-		r.measureReviews()
-		print(&text, r.order, r.numbers)
-		r.printTargets(&text, reviewTargets)
-	} else if *onlyFleet {
-		r.measureFleet()
-		print(&text, r.order, r.numbers)
-	} else if *onlyWaits {
-		r.measureWaits()
-		print(&text, r.order, r.numbers)
-		r.printTargets(&text, waitTargets)
-	} else {
-		r.measureShapes()
-		if !*onlyShapes {
-			r.measureFleet()
-			r.measureWaits()
-			r.measureReviews()
-			r.measureCommands()
-			for _, b := range suite {
-				r.goTest(b[0], "-bench", b[1], "-benchtime", b[2])
-			}
-		}
-		print(&text, r.order, r.numbers)
-		r.printTargets(&text, slices.Concat(waitTargets, reviewTargets, targets))
-	}
+	print(&text, r.order, r.numbers)
+	r.printTargets(&text, targets)
 	fmt.Print(text.String())
 	check(os.MkdirAll("out", 0o755))
 	check(os.WriteFile("out/bench.txt", []byte(text.String()), 0o644))
 	check(os.WriteFile("out/bench.json", must(json.MarshalIndent(r.numbers, "", "  ")), 0o644))
-	if r.failed {
+	if r.failed || r.missesAny(targets) {
 		os.Exit(1)
 	}
 }
@@ -122,6 +98,7 @@ func (r *results) goTest(args ...string) {
 		r.failed = true
 		log.Printf("%s: %v\n%s", cmd, err, output)
 	}
+	seen := map[string]bool{}
 	for line := range strings.Lines(string(output)) {
 		f := strings.Fields(line)
 		if !strings.HasPrefix(line, "Benchmark") || len(f) < 4 {
@@ -134,9 +111,10 @@ func (r *results) goTest(args ...string) {
 			}
 		}
 		name := cores.ReplaceAllString(f[0], "")
-		for r.numbers[name] != nil { // the same name in another package
+		for seen[name] { // the same name in another package
 			name += "'"
 		}
+		seen[name] = true
 		r.add(name, values)
 	}
 }
