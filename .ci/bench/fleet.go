@@ -20,15 +20,15 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv/shapes"
 )
 
-// These are the yearly prices, the allowance for unused capacity and the replicas in the third report of gateway-api-bench.
+// These are the yearly prices, the allowance for unused capacity and the Envoy replicas in the third report of gateway-api-bench.
 const (
-	dollarsPerGB, dollarsPerCPU   = 38.94, 354.6
-	allowance                     = 1.5
-	dataReplicas, controlReplicas = 30, 3
+	dollarsPerGB, dollarsPerCPU = 38.94, 354.6
+	allowance                   = 1.5
+	dataReplicas                = 30
 )
 
-// chartControlReplicas is the default of controlPlane.replicaCount.
-const chartControlReplicas = 2
+// controlReplicas is the chart's default of controlPlane.replicaCount.
+const controlReplicas = 2
 
 // fleetShape is one of the large tests of gateway-api-bench.
 type fleetShape struct {
@@ -83,7 +83,7 @@ func fleetRow(data, control, single podCost) map[string]float64 {
 		row["failed-scrapes"] += cost.failedScrapes
 	}
 	if saving := single.dollars() - data.dollars(); saving > 0 {
-		row["split-from-replicas"] = math.Floor(chartControlReplicas*control.dollars()/saving) + 1
+		row["split-from-replicas"] = math.Floor(controlReplicas*control.dollars()/saving) + 1
 	}
 	return row
 }
