@@ -194,6 +194,9 @@ var recipeChecks = map[string]recipeCheck{
 		const head = "POST / HTTP/1.1\r\nHost: shop.test\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n"
 		return fmt.Sprint(strings.Contains(s.exchange(head+"1\r\na\r\n0\r\nChecksum: 7\r\n\r\n", testenv.Timeout), "got-checksum: 7"))
 	}},
+	"expect-continue": {without: "HTTP/1.1 100, HTTP/1.1 100", with: "HTTP/1.1 413, HTTP/1.1 100", observe: func(s *recipeSite) string {
+		return s.firstResponseToUpload("/too-large") + ", " + s.firstResponseToUpload("/")
+	}},
 	"compression-minimum": {without: "200 gzip, 200 gzip", with: "200 , 200 gzip", observe: func(s *recipeSite) string {
 		encoding := func(size string) string {
 			return s.get("/?size="+size, "Accept-Encoding", "gzip").field("Content-Encoding")
@@ -279,6 +282,16 @@ var recipeChecks = map[string]recipeCheck{
 	"ext-proc": {without: "200 200", with: "410 500", observe: func(s *recipeSite) string {
 		return s.statuses("/ext-proc", "/dead-processor")
 	}},
+	"query": {
+		without: "200 z=a%20b%26c&lang=de&debug&flag&l%61ng=fr&%64ebug=1, 200 , 200 debug=1, 200 ",
+		with:    "200 z=a%20b%26c&flag&lang=en, 200 lang=en, 200 , 503 ",
+		observe: func(s *recipeSite) string {
+			var results []string
+			for _, path := range []string{"/query?z=a%20b%26c&lang=de&debug&flag&l%61ng=fr&%64ebug=1", "/query", "/no-debug?debug=1", "/invalid-query"} {
+				results = append(results, s.get(path).field("Query"))
+			}
+			return strings.Join(results, ", ")
+		}},
 	"faults": {without: "200 200 200", with: "502 200 200", observe: func(s *recipeSite) string {
 		return fmt.Sprint(s.get("/faults", "x-fail", "1").status, s.get("/faults").status, s.get("/", "x-fail", "1").status)
 	}},
@@ -406,6 +419,20 @@ func (s *recipeSite) exchange(request string, timeout time.Duration) string {
 	defer conn.Close()
 	response, _ := io.ReadAll(conn) // The caller checks the text.
 	return string(response)
+}
+
+// firstResponseToUpload announces a body with Expect: 100-continue, and returns the start of the first status line without sending the body.
+func (s *recipeSite) firstResponseToUpload(path string) string {
+	conn, err := s.open("POST "+path+" HTTP/1.1\r\nHost: shop.test\r\nExpect: 100-continue\r\nContent-Length: 1\r\n\r\n", testenv.Timeout)
+	if err != nil {
+		return err.Error()
+	}
+	defer conn.Close()
+	line, err := bufio.NewReader(conn).ReadString('\n')
+	if err != nil {
+		return err.Error()
+	}
+	return fmt.Sprintf("%.12s", line)
 }
 
 // concurrentConnections opens n connections that stay open, and counts those that get a response.

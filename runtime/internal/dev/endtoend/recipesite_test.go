@@ -207,6 +207,8 @@ func startRecipeSite(t *testing.T, recipes []recipe, args ...string) *recipeSite
 		shopRoute("dead-backend", errorPages, "dead", 80),
 		shopRoute("dead-processor", "ext-proc.example.com/service: dead", "web", 80),
 		shopRoute("login", "login-cookies.example.com/same-site: None", "web", 80),
+		shopRoute("no-debug", "query.example.com/edit: debug-", "web", 80),
+		shopRoute("invalid-query", `query.example.com/edit: "lang=en, a=b&c"`, "web", 80),
 		shopRoute("no-country", "countries.example.com/allow: Sweden", "web", 80),
 	}
 	for _, r := range recipes {
@@ -242,7 +244,12 @@ func startTappedBackend(t testing.TB, tap io.Writer) (port int) {
 }
 
 // describeRequest returns each header and trailer of the request as Got-NAME. The query sets the status, a cookie and the size of the body.
+// It rejects a request for /too-large without reading the body.
 func describeRequest(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == "/too-large" {
+		w.WriteHeader(http.StatusRequestEntityTooLarge)
+		return
+	}
 	if _, err := io.Copy(io.Discard, r.Body); err != nil {
 		return
 	}
@@ -259,6 +266,7 @@ func describeRequest(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Set-Cookie", name+"=1; SameSite=Lax")
 	}
 	w.Header().Set("Peer", r.RemoteAddr)
+	w.Header().Set("Query", r.URL.RawQuery)
 	w.Header().Set("Server", "backend")
 	w.Header().Set("X-Powered-By", "PHP")
 	w.Header().Set("Content-Type", "text/plain")
