@@ -26,8 +26,9 @@ var (
 	CodeSpec = snapshot.Notice.Code("CH-EXTEND-006", "Invalid Translator",
 		"A Translator object, or a NAME.json file in --modules, is invalid.",
 		"Correct the reported field. The previous version stays active until then.")
-	codeCandidate = snapshot.Notice.Code("CH-EXTEND-007", "A translator was rejected",
-		"The translator was rejected for the reported reason. The previous version stays active. An unreachable source of the active version is only a warning.",
+	codeCandidate = snapshot.Notice.Code("CH-EXTEND-007", "A translator was rejected or is held",
+		"A new version of the translator is rejected for the reported reason, or is held until the platform confirms it (CH-RUN-030). "+
+			"The previous version stays active. An unreachable source of the active version is only a warning.",
 		"Correct the Translator, or its Wasm module. \"chancery status\" shows every stage.")
 	codeMissing = snapshot.Closed.Code("CH-EXTEND-008", "A required translator has no usable version",
 		"The translator is configured but is still loading or failed to load, so the routes that it may guard fail closed. A new "+

@@ -353,7 +353,11 @@ func (m *Modules) Findings() []snapshot.Diagnostic {
 			out[len(out)-1].Severity = snapshot.Warning
 			continue
 		}
-		add(s.Name, codeCandidate, fmt.Sprintf("translator %s: %s is rejected: %s; %s", s.Name, candidate, fault.Text(c.Err), effect), c.Err)
+		outcome := "rejected"
+		if f, ok := errors.AsType[*fault.Error](c.Err); ok && f.Confirmation != "" {
+			outcome = "held"
+		}
+		add(s.Name, codeCandidate, fmt.Sprintf("translator %s: %s is %s: %s; %s", s.Name, candidate, outcome, fault.Text(c.Err), effect), c.Err)
 	}
 	return snapshot.SortDiagnostics(out)
 }

@@ -64,7 +64,11 @@ func writeModules(out io.Writer, all []modules.Report) error {
 			fmt.Fprintf(w, "  configuration: %s\n", r.Error)
 		}
 		if c := r.Candidate; c != nil && c.Reason != "" {
-			fmt.Fprintf(w, "  rejected: %s %s: %s\n", c.Version, digestText(c.Digest), c.Reason)
+			outcome := "rejected"
+			if c.Confirmation != "" {
+				outcome = "held"
+			}
+			fmt.Fprintf(w, "  %s: %s %s: %s\n", outcome, c.Version, digestText(c.Digest), c.Reason)
 			if c.RetryAt != nil {
 				fmt.Fprintf(w, "  retrying in %s\n", time.Until(*c.RetryAt).Round(time.Second))
 			}

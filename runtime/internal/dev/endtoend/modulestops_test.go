@@ -57,7 +57,10 @@ func TestBadModuleVersionsAreReportedOrHeld(t *testing.T) {
 				version := fmt.Sprint("1.", i+1, ".0")
 				put(t, file, routeModule(version, mistake.right, mistake.wrong))
 				if hasLimit {
-					s.awaitStatus(t, "rejected: "+version, "would stop 1 of 2 served routes")
+					s.awaitStatus(t, "held: "+version, "would stop 1 of 2 served routes")
+					testenv.Eventually(t, "the diagnostic", func() bool {
+						return strings.Contains(s.diagnosticMessage("CH-EXTEND-007", "/"), ") is held: ")
+					})
 				} else {
 					const warning = "stopped 1 of 2 served routes, such as HTTPRoute/app/made; if that is not intended, run `chancery module rollback m`"
 					s.awaitStatus(t, "warning: version "+version, warning)
