@@ -129,8 +129,8 @@ func (s sessionRoute) rivalCookies(b sessions.Backend) (out []string) {
 const (
 	// beforeSplit ends the owner's backend cookie while all routes to its only backend share the session.
 	beforeSplit = "-all"
-	// plainBackendCookie matches a value with only a clusterValue. Such a session stays apart from those of other groups, because
-	// the pods of the previous release would separate them again during a rollout.
+	// plainBackendCookie matches a value with only a clusterValue. backendValue writes it for a group that shares a backend
+	// with another group, whose sessions must stay apart. Clients can also still have it from an earlier release.
 	plainBackendCookie = "-backend=[0-9a-f]+(;.*)?"
 )
 
