@@ -32,7 +32,11 @@ var (
 		"The listener's clientValidation is invalid or cannot be applied, or a syntax error or an unknown name may hide "+
 			"it. The listener rejects all clients. clientValidation cannot be used on a listener to which the Gateway's "+
 			"spec.tls.frontend applies. If an entry of listeners names a listener that the Gateway lacks, its settings count as "+
-			"invalid on each listener that terminates TLS and has no entry, so that a renamed listener cannot lose its check.",
+			"invalid on each listener that terminates TLS and has no entry, so that a renamed listener cannot lose its check.\n\n"+
+			"A route can also be attached to an HTTP listener of the Gateway. If the settings have a clientValidation that is not "+
+			"applied, that listener redirects the route's requests to HTTPS. If an error such as invalid YAML hides whether they have "+
+			"one, the HTTP listener serves the route to every client, without a certificate. To prevent that, name the HTTPS listener "+
+			"in the route's sectionName.",
 		"Correct the error that is reported for the client settings.")
 	_ = snapshot.Notice.Code("CH-GATEWAY-042", "Escaped slashes can redirect to another host",
 		"This code is no longer reported, because escapedSlashes: UnescapeAndRedirect implies mergeSlashes.",

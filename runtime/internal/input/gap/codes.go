@@ -32,16 +32,17 @@ var (
 		"Fix that program. If empty input is expected, pass --allow-unchecked -.")
 	// Uncompared is the code for an edit whose effect is unknown.
 	Uncompared = snapshot.Notice.Code("CH-FILE-310", "An edit is not compared",
-		"The edit changes a field that Chancery does not interpret, and that may allow more clients. The field can belong "+
-			"to an object or annotation of a gateway or load balancer product, or to a kind that is named like a route. "+
-			"For an adopted class, it can belong to the class, its Gateways and routes, the objects that they refer to, "+
-			"or the policies that target them. Clients can reach a LoadBalancer or NodePort Service without the gateway, "+
-			"so its source ranges, selector, target ports and endpoints count too. In Helm, the code covers keys for "+
-			"routes or allow lists in an unrendered values file, release, helmfile or template, and templates that may "+
-			"depend on unread values. It also covers the release of a gateway's controller even if its chart renders, as "+
-			"when Traefik's additionalArguments lose their authentication. For Chancery itself, it covers the settings "+
-			"that decide access, rules or tenancy, and a Gateway that may get a public address. Finally, it covers a route or guard that no environment "+
-			"renders, and the unused copy of one that is defined twice.",
+		"The edit changes a field that Chancery does not interpret, and that may allow more clients. The code covers these edits:\n\n"+
+			"- Other products: an object or annotation of a gateway or load balancer, or a kind that is named like a route.\n"+
+			"- An adopted class: the class, its Gateways and routes, the objects that they refer to, and the policies that target them.\n"+
+			"- A LoadBalancer or NodePort Service: its source ranges, selector, target ports and endpoints, because clients can reach "+
+			"it without the gateway.\n"+
+			"- Helm files that are not rendered: keys for routes or allow lists in a values file, release, helmfile or template, and "+
+			"templates that may depend on unread values.\n"+
+			"- The Helm release of a gateway's controller, even if its chart renders. For example, Traefik's additionalArguments can "+
+			"lose their authentication.\n"+
+			"- Chancery itself: the settings that decide access, rules or tenancy, and a Gateway that may get a public address.\n"+
+			"- Unused definitions: a route or guard that no environment renders, and the unused copy of one that is defined twice.",
 		"Review the edit, and pass --allow-unchecked with its object or file.")
 	// Release is the code for a release that asks for a route.
 	Release = snapshot.Notice.Code("CH-FILE-301", "A Helm release asks for a route, but is not rendered",

@@ -63,7 +63,8 @@ var (
 		"Fix the object according to Envoy's error message. Other objects are not affected.")
 	CodeProgram = snapshot.Invalid.Code("CH-ENVOY-019", "The regular expression is too large",
 		"The RE2 program exceeds the size limit, so Envoy would reject the whole route configuration.",
-		"Shorten the regular expression, or raise regex_max_size and restart Envoy, which reads it at startup.")
+		"Shorten the regular expression, or raise regexMaxSize in the ConfigMap chancery-defaults, or regex_max_size in the Module "+
+			"resource. Then restart Envoy, which reads the limit at startup.")
 	CodeScript = snapshot.Invalid.Code("CH-ENVOY-020", "Lua script can block Envoy while loading",
 		"A Lua script loops or exits outside its functions. Envoy runs that code on its main thread, which could block all configuration updates.",
 		"Move the code into envoy_on_request or envoy_on_response.")

@@ -17,7 +17,8 @@ import (
 var codeSpellings = snapshot.Notice.Code("CH-ATTACH-010", "Other spellings of a guarded path are not rejected",
 	"A request such as //admin/7 reaches a wider route that lacks the guards of /admin/[0-9]+. The route matches a regular expression or a "+
 		"very long host name, and the regular expression for its spellings is too large.",
-	"Shorten the match, give the wider route the same guards, or raise regex_max_size.")
+	"Shorten the match, give the wider route the same guards, or raise regexMaxSize in the ConfigMap chancery-defaults, "+
+		"or regex_max_size in the Module resource.")
 
 // RejectAmbiguous adds routes that respond with 403 to requests such as "//admin". Envoy does not match these with a guarded or
 // closed route for "/admin", but the backend of a wider route can serve them as that path. Where it can, it sends

@@ -24,7 +24,7 @@ var codeOverlap = snapshot.Closed.Code("CH-ATTACH-720", "A rule cannot inherit t
 	"A regular expression, or a rewrite that strips a prefix, takes requests of a guarded rule to the same Service. It normally inherits the "+
 		"guards for those requests. Here, the host would need too many routes for that, or a regular expression above regex_max_size. "+
 		"The rule therefore responds with 503.",
-	"Give the rule a guard that keeps strangers out, or narrow its match so that it does not overlap the guarded rule.")
+	"Give the rule a guard that rejects anonymous clients, or narrow its match so that it does not overlap the guarded rule.")
 
 // A namespace gets copiesPerRoute copies for each of its routes on a virtual host, and spareCopies. It cannot use up those of another.
 const (
