@@ -104,7 +104,9 @@ func TestSettingsHaveTheUsersNamesValuesAndSources(t *testing.T) {
 			"ipAllow | 10.0.0.0/8, 192.0.2.1/32 | " + policy + "ipAllow", "apiKey.secretRef.content | (hidden) | Secret/default/keys",
 			"localRateLimit.unit | Minute | " + policy + "localRateLimit.unit",
 			"externalAuth.http.url | http://auth.test/check?(hidden) | " + policy + "externalAuth.http.url"}},
-		"headers": {own("requestHeaders: {set: {X-Token: " + marker + "}}, responseHeaders: {set: {x-a: b}, add: {Set-Cookie: " + marker + "}}"), []string{
+		"headers": {own("requestHeaders: {set: {X-Token: " + marker + "}}, responseHeaders: {set: {x-a: b, X-Api-Key: " + marker + "}, " +
+			"add: {Set-Cookie: " + marker + ", Authorization: " + marker + "}}"), []string{
+			"responseHeaders.set.x-api-key | (hidden) | " + policy + "responseHeaders.set",
 			"requestHeaders.set.x-token | (hidden) | " + policy + "requestHeaders.set",
 			"responseHeaders.set.x-a | b | " + policy + "responseHeaders.set.x-a"}},
 		"matches": {sampleRoute("matches: [{method: GET, headers: [{name: x-a, value: " + marker + "}], queryParams: [{name: q, value: " + marker + "}]}]"), []string{

@@ -129,6 +129,11 @@ func wildcardOrigin(pattern string) string {
 	return strings.NewReplacer(ir.OriginWildcard, "*", ir.OriginLabelWildcard, "*", `\.`, ".").Replace(pattern)
 }
 
+// IsCredentialInResponse reports whether reports must hide the value of a response header.
+func IsCredentialInResponse(header string) bool {
+	return slices.Contains([]string{"set-cookie", "authorization", "x-api-key"}, strings.ToLower(header))
+}
+
 // headerChanges gives each header a setting, because each can come from another policy.
 func (c *collector) headerChanges(p place, changes ir.HeaderChanges) {
 	var added []place
@@ -142,7 +147,7 @@ func (c *collector) headerChanges(p place, changes ir.HeaderChanges) {
 		if h.Append {
 			at = p.named("add." + strings.ToLower(h.Name))
 		}
-		isPublic := strings.HasSuffix(p.name, "responseHeaders") && !strings.EqualFold(h.Name, "set-cookie")
+		isPublic := strings.HasSuffix(p.name, "responseHeaders") && !IsCredentialInResponse(h.Name)
 		if !isPublic {
 			at.form = hidden
 		}

@@ -92,7 +92,7 @@ func hideHeaders(request, response *ir.HeaderChanges) {
 	response.Add = slices.Clone(response.Add)
 	for i, h := range response.Add {
 		response.Add[i].Value = hideQueries(h.Value)
-		if strings.EqualFold(h.Name, "set-cookie") {
+		if plan.IsCredentialInResponse(h.Name) {
 			response.Add[i].Value = plan.HiddenValue
 		}
 	}
