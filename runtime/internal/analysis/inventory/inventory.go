@@ -69,6 +69,9 @@ func (r Route) Ref() snapshot.Ref { return r.ref }
 // Compiled returns an HTTP route of the row. It is nil for a stream, and for an object without a route.
 func (r Route) Compiled() *ir.Route { return r.compiled }
 
+// Hosts returns the host patterns of the row. A stream or an invalid object can have several.
+func (r Route) Hosts() []string { return strings.Split(r.Host, ", ") }
+
 // IsProbe reports whether the route is one of the gateway's health probes.
 func (r Route) IsProbe() bool { return r.isProbe }
 

@@ -159,6 +159,8 @@ type view struct {
 	tenant tenantFilter
 	// foundDiagnostics counts those that match the search. Listed has one row for equal ones.
 	foundDiagnostics int
+	// searchesHost is set if the routes were selected by a host in the search.
+	searchesHost bool
 	// These are nil before the first compile.
 	describer *plan.Describer
 	clusters  map[string]*ir.Cluster
@@ -185,10 +187,9 @@ type refusal struct {
 }
 
 func compose(s State, q url.Values) *view {
-	s.Findings = withSalvagedNames(s.Findings)
+	s.Findings = salvage.WithNames(s.Findings)
 	v := &view{State: s, View: viewOf(q), Ask: read(q), query: q,
 		Tenant: q.Get("tenant"), Query: strings.TrimSpace(q.Get("q")), Host: strings.ToLower(strings.TrimSpace(q.Get("host")))}
-	v.Host = cmp.Or(hostOfURL(v.Host), v.Host)
 	v.OnlyPublic = q.Get("access") == "public"
 	v.tenant.name = v.Tenant
 	if s.Result != nil {

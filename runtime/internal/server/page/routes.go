@@ -82,35 +82,73 @@ func (v *view) listRoutes() (all []route) {
 	return all
 }
 
-// selectsRoute reports whether a route passes the page's filters.
-func (v *view) selectsRoute(r route) bool {
-	if v.OnlyPublic && !r.IsPublic {
-		return false
+// selectRoutes returns the routes that pass the page's filters.
+func (v *view) selectRoutes() (selected []route) {
+	all := v.listRoutes()
+	byHost := v.hostFilter(v.Host, all)
+	var bySearch *inventory.HostFilter
+	if strings.ContainsAny(v.Query, ".:/") { // A single word, such as a team's name, stays a word.
+		bySearch = v.hostFilter(v.Query, all)
 	}
-	if !v.tenant.selects(r.origins...) || !hasHost(r.Host, v.Host) {
-		return false
+	v.searchesHost = bySearch != nil
+	for _, r := range all {
+		hasAccess := r.IsPublic || !v.OnlyPublic
+		if hasAccess && v.tenant.selects(r.origins...) && r.hasHost(v.Host, byHost) && r.matches(v.Query, bySearch) {
+			selected = append(selected, r)
+		}
 	}
-	// The path of a URL does not narrow the list: /cart/7 can be served by a prefix or a regular expression.
-	if host := hostOfURL(v.Query); host != "" && hasHost(r.Host, host) {
-		return true
+	return selected
+}
+
+// hasHost reports whether the route serves the host. If that is nil, the text can be a part of a name or a name that "*" serves.
+func (r *route) hasHost(text string, host *inventory.HostFilter) bool {
+	if host != nil {
+		return host.Selects(r.Route)
 	}
-	texts := slices.Concat([]string{r.Host, r.Path, r.Access, r.Tenant, r.Owner}, r.Backends, r.Guards)
+	return strings.Contains(r.Host, text) || hostname.Covers(r.Host, text)
+}
+
+// matches reports whether the route has the words of a search, or serves its host, which may be nil.
+func (r *route) matches(search string, host *inventory.HostFilter) bool {
+	texts := slices.Concat([]string{r.Path, r.Access, r.Tenant, r.Owner}, r.Backends, r.Guards)
 	for _, o := range r.origins {
 		texts = append(texts, o.String())
 	}
-	return has(v.Query, texts...)
+	if host == nil {
+		return has(search, append(texts, r.Host)...)
+	}
+	// An object or a backend can be named like a host. A URL's path does not narrow the list, because /cart/7 can be served by a
+	// prefix or a regular expression.
+	return host.Selects(r.Route) || has(search, texts...)
 }
 
-// hasHost reports whether one of a row's host names contains the filter, or is a wildcard for it. The filter's port does not
-// count, because users copy it from a URL, and still look for all routes of the name.
-func hasHost(names, filter string) bool {
-	wanted := hostname.WithoutPort(filter)
-	for name := range strings.SplitSeq(names, ", ") {
-		if strings.Contains(name, wanted) || hostname.Covers(hostname.WithoutPort(name), wanted) {
-			return true
-		}
+// hostFilter returns the filter for a URL or a whole host name, and nil for another text.
+func (v *view) hostFilter(text string, all []route) *inventory.HostFilter {
+	text = strings.ToLower(text)
+	host := hostOfURL(text)
+	if host == "" && isHost(text, all) {
+		host = text
 	}
-	return false
+	if host == "" {
+		return nil
+	}
+	return inventory.NewHostFilter(v.Result.Effective(), host)
+}
+
+// hostLike matches shop.test and localhost:8080, but also the object name web.v2 and the backend web.shop:80.
+var hostLike = regexp.MustCompile(`^[\w-]+(?:\.[\w-]+)*\.?(?::\d+)?$`)
+
+// isHost reports whether a route has a pattern for the text, or no route contains the text. The pattern "*" does not count,
+// because it would turn "web.v2" and "example.com" into hosts.
+func isHost(text string, all []route) bool {
+	if !hostLike.MatchString(text) {
+		return false
+	}
+	name := hostname.WithoutPort(text)
+	covers := func(pattern string) bool { return pattern != "*" && hostname.Covers(pattern, name) }
+	hasPattern := func(r route) bool { return slices.ContainsFunc(r.Hosts(), covers) }
+	hasText := func(r route) bool { return r.matches(text, nil) }
+	return slices.ContainsFunc(all, hasPattern) || !slices.ContainsFunc(all, hasText)
 }
 
 // withoutScheme matches shop.test/cart and localhost:8080/cart, but neither the object shop/web nor the path /cart.
@@ -128,9 +166,9 @@ func hostOfURL(text string) string {
 	return strings.ToLower(u.Host)
 }
 
-// ExplainLink returns the link that explains the URL in the search, or "" if the search is not a URL.
+// ExplainLink returns the link that explains the URL or host in the search, or "" for another search.
 func (v *view) ExplainLink() string {
-	if hostOfURL(v.Query) == "" {
+	if hostOfURL(v.Query) == "" && !v.searchesHost {
 		return ""
 	}
 	return link(url.Values{"url": {v.Query}, "tenant": {v.Tenant}}) + "#ask"
@@ -139,10 +177,7 @@ func (v *view) ExplainLink() string {
 // selectedHosts returns the hosts with their routes that pass the filters. The hosts with a failing route come first.
 func (v *view) selectedHosts() (hosts []host) {
 	byName := map[string]*host{}
-	for _, r := range v.listRoutes() {
-		if !v.selectsRoute(r) {
-			continue
-		}
+	for _, r := range v.selectRoutes() {
 		h := cmp.Or(byName[r.Host], &host{Name: r.Host})
 		byName[r.Host] = h
 		h.Routes = append(h.Routes, r)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/routetable"
@@ -92,4 +93,65 @@ func TestPagesOfRoutesHaveEachRejectedRouteOnce(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
+}
+
+// listedRoutes returns the names of the Mappings in the view of routes, sorted.
+func listedRoutes(t *testing.T, s State, query string) string {
+	page, _ := load(t, s, "?view=routes&"+query)
+	var names []string
+	for _, match := range regexp.MustCompile(`Mapping/\w+/(\S+)`).FindAllStringSubmatch(text(page), -1) {
+		names = append(names, match[1])
+	}
+	slices.Sort(names)
+	return strings.Join(names, " ")
+}
+
+func TestHostOrURLFindsTheRoutesThatServeIt(t *testing.T) {
+	t.Parallel()
+	on := func(id, host, prefix string) string {
+		return objecttest.Manifest("Mapping", id, fmt.Sprintf("hostname: '%s', prefix: %s, service: web", host, prefix))
+	}
+	manifests := []string{on("app/shop", "shop.test", "/"), on("app/any", "*", "/"), on("app/web.v2", "v2.test", "/"),
+		on("app/wild", "*.apps.test", "/"), on("team/blog", "blog.apps.test", "/"), on("team/myblog", "myblog.apps.test", "/"),
+		on("app/api", "part.apps.test", "/api/"), on("app/port", "port.test:8080", "/"),
+		objecttest.Manifest("Mapping", "app/regex", `host: '(a|b)\.re\.test', host_regex: true, prefix: /re/, service: web`),
+		objecttest.Manifest("Host", "app/all", "hostname: '*', requestPolicy: {insecure: {action: Route}}")}
+	s := site(t, manifests...)
+	for query, want := range map[string]string{
+		"host=shop.test":                "shop",
+		"q=Shop.test":                   "shop",
+		"q=x.apps.test":                 "wild",
+		"q=log.apps.test":               "wild",
+		"q=blog.apps.test":              "blog",
+		"q=http://blog.apps.test/posts": "blog",
+		"host=blog.apps.test":           "blog",
+		"host=part.apps.test":           "api wild",
+		"host=port.test":                "any port",
+		"q=port.test:8080":              "any port", // The port does not narrow the list.
+		"q=other.example":               "any",
+		"host=http://apps.test":         "any",
+		"host=a.re.test":                "any regex",
+		"host=c.re.test":                "any",
+
+		// These are not hosts.
+		"q=team":         "blog myblog",
+		"q=blo":          "blog myblog",
+		"q=blog.ap":      "blog myblog",
+		"q=.apps.test":   "api blog myblog wild",
+		"q=web.v2":       "web.v2",
+		"q=web.team:80":  "blog myblog",
+		"q=/api":         "api",
+		"q=my apps.test": "myblog",
+		"host=blo":       "any blog myblog",
+	} {
+		t.Run(query, func(t *testing.T) {
+			t.Parallel()
+			if got := listedRoutes(t, s, strings.ReplaceAll(query, " ", "+")); got != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		})
+	}
+	expectText(t, s, "?q=shop.test:8080", "Mapping/app/shop", "Explain this request")
+	expectText(t, s, "?q=x.apps.test", "Explain this request")
+	expectText(t, s, "?q=web.v2", "!Explain this request")
 }
