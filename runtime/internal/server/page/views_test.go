@@ -41,8 +41,12 @@ func TestBackendsWith5xxResponses(t *testing.T) {
 	s := site(t, mapping("app/cart", "prefix: /cart/, service: cart, stats_name: cart"),
 		mapping("other/cart", "prefix: /other/, service: cart, stats_name: cart"),
 		mapping("app/pay", "prefix: /pay/, service: pay"), mapping("app/web", "prefix: /, service: web"))
-	expectText(t, s, "", "has no running Envoy", "guide on metrics", "!No backend has returned 5xx")
-	expectText(t, withCounters(t, s, ""), "", "No backend has returned 5xx since the start of the Envoy of pod-1")
+	expectText(t, s, "", "has no running Envoy", "guide on metrics", "!counts no 5xx")
+	// Envoy can still count the failures of a backend whose route has stopped.
+	for _, query := range []string{"", "?view=backends"} {
+		expectText(t, withCounters(t, s, "cluster.gone_app.upstream_rq_5xx: 2\n"), query,
+			"The Envoy of pod-1 counts no 5xx responses for the backends that routes use now.")
+	}
 	s = withCounters(t, s, "cluster.cart.upstream_rq_5xx: 2\ncluster.cart.upstream_rq_completed: 8\ncluster.pay_app.upstream_rq_5xx: 30\n"+
 		"cluster.pay_app.upstream_rq_completed: 30\ncluster.web_app.upstream_rq_completed: 5\n")
 	expectText(t, s, "", "3 with a failing backend", "Envoy of pod-1, from Envoy's start to 00:01:00 UTC",
