@@ -43,7 +43,7 @@ func TestPageNamesTheRoutesOfRecentChanges(t *testing.T) {
 	if err := os.Remove(filepath.Join(p.demo.tourDir, "manifests/local-only.yaml")); err != nil {
 		t.Fatal(err)
 	}
-	p.await("view=changes", newestChange, "- RoutePolicy/default/local-only", "lost guard ipAllow, now public: HTTPRoute/default/account")
+	p.await("view=changes", newestChange, "- RoutePolicy/default/local-only", "lost guard ipAllow, now public without an IP allowlist: HTTPRoute/default/account")
 	p.expect(newestChange+" a", "HTTPRoute/default/account")
 
 	p.write("manifests/music.yaml", strings.Replace(p.read("manifests/music.yaml"), "{request: 10s}", "{request: 5s}", 1))

@@ -20,6 +20,8 @@ type GuardChange struct {
 	Change, Guard string
 	// BecomesPublic is set if the guard kept strangers out, and the route now admits them.
 	BecomesPublic bool
+	// WasAllowList is set if the guard asked for no credentials, so that `chancery routes` already called the route public.
+	WasAllowList bool
 	// Causes are the objects whose edit can have removed or weakened the guard, the most specific first.
 	Causes []snapshot.Ref
 	// Source is the object from which a lost or weakened guard came. It is set only if the route was closed or denied in between.
@@ -114,6 +116,7 @@ func guardChanges(before, p *placement) (changes []GuardChange) {
 			added = slices.Delete(added, i, i+1)
 		}
 		change.BecomesPublic = change.Widens() && g.Strength >= ir.AllowList && p.isPublic()
+		change.WasAllowList = g.Strength == ir.AllowList
 		changes = append(changes, change)
 	}
 	for _, g := range added {

@@ -15,6 +15,9 @@ import (
 // lostGuardsPeriod lets a new leader write the Event for an edit that was made during its election.
 const lostGuardsPeriod = 10 * time.Minute
 
+// withoutAllowList qualifies the word "public", which means that a route needs no credentials, as in `chancery routes`.
+const withoutAllowList = " without an IP allowlist"
+
 // LostGuards is the content of the Event for an object whose edit has removed or weakened guards.
 type LostGuards struct {
 	Time time.Time
@@ -45,6 +48,9 @@ func (c *comparison) effectOf(g plan.GuardChange) string {
 	text := g.Change + " guard " + g.Guard
 	if g.BecomesPublic {
 		text += ", now public"
+		if g.WasAllowList {
+			text += withoutAllowList
+		}
 	}
 	// The edit that lets a denied route return is not the one that has removed its guard.
 	switch {

@@ -47,14 +47,16 @@ func TestChangeHasItsGuardsAndPublicHosts(t *testing.T) {
 	t.Parallel()
 	login := []string{keys("shop"), onShop("login", apiKey)}
 	const lostLogin = "lost guard apiKey, now public: HTTPRoute/shop/web"
-	const opened = lostLogin + " | new public hosts: shop.test"
+	const opened = lostLogin + " | new public hosts without an IP allowlist: shop.test"
 	lostEarlier := func(state string) string {
 		return "lost guard apiKey, now public (it came from " + state + "RoutePolicy/shop/login): HTTPRoute/shop/web"
 	}
-	returned := func(state string) string { return lostEarlier(state) + " | new public hosts: shop.test" }
+	returned := func(state string) string {
+		return lostEarlier(state) + " | new public hosts without an IP allowlist: shop.test"
+	}
 	closingOld := objecttest.Manifest("Policy", "edge/paths", `match: {namespaces: [shop]}, `+
 		`rego: "package chancery.route.paths\ndeny contains \"reserved\" if input.route.match.path == \"/\""`)
-	const openedList = "weakened guard ipAllow, now public: HTTPRoute/shop/web"
+	const openedList = "weakened guard ipAllow, now public without an IP allowlist: HTTPRoute/shop/web"
 	misdirected := strings.Replace(login[1], "name: web", "name: wbe", 1)
 	closingPolicy := objecttest.Manifest("Policy", "edge/none", denyShop)
 	mapping := func(spec string) string {
@@ -107,7 +109,7 @@ func TestChangeHasItsGuardsAndPublicHosts(t *testing.T) {
 		"a denied route returns with its login": {login, [][]string{{closingPolicy}, {"!" + closingPolicy}}, "", ""},
 		"a rotated key":                         {login, [][]string{{strings.Replace(login[0], "key-1", "key-2", 1)}}, "", ""},
 		"an allowlist for everyone": {[]string{onShop("ip", "ipAllow: [10.0.0.0/8]")}, [][]string{{onShop("ip", "ipAllow: [0.0.0.0/0]")}},
-			openedList + " | new public hosts: shop.test", "RoutePolicy/shop/ip " + openedList},
+			openedList + " | new public hosts without an IP allowlist: shop.test", "RoutePolicy/shop/ip " + openedList},
 		"a stricter allowlist": {[]string{onShop("ip", "ipAllow: [10.0.0.0/8]")}, [][]string{{onShop("ip", "ipAllow: [10.0.0.0/9]")}},
 			"changed guard ipAllow: HTTPRoute/shop/web", ""},
 		"a shorter deny list": {[]string{onShop("ip", "ipDeny: [10.0.0.1, 10.0.0.2]")}, [][]string{{onShop("ip", "ipDeny: [10.0.0.1]")}},
@@ -115,18 +117,18 @@ func TestChangeHasItsGuardsAndPublicHosts(t *testing.T) {
 		"a higher rate limit": {[]string{onShop("limit", "localRateLimit: {requests: 1, unit: Second}")},
 			[][]string{{onShop("limit", "localRateLimit: {requests: 2, unit: Second}")}}, "changed guard localRateLimit: HTTPRoute/shop/web", ""},
 		"a login becomes optional": {login, [][]string{{onShop("login", apiKey+", skipAuthenticationFrom: [0.0.0.0/0]")}},
-			lostLogin + " | new guard apiKey (optional): HTTPRoute/shop/web | new public hosts: shop.test", "RoutePolicy/shop/login " + lostLogin},
+			lostLogin + " | new guard apiKey (optional): HTTPRoute/shop/web | new public hosts without an IP allowlist: shop.test", "RoutePolicy/shop/login " + lostLogin},
 		"a login becomes required": {[]string{login[0], onShop("login", apiKey+", skipAuthenticationFrom: [10.0.0.0/8]")}, [][]string{login},
 			"changed guard apiKey: HTTPRoute/shop/web", ""},
 		"a route's new name escapes its policy": {login,
 			[][]string{{"!" + route("shop", "g", "/"), strings.Replace(route("shop", "g", "/"), "name: web", "name: new", 1)}, {"!" + login[1]}},
-			"lost guard apiKey, now public: HTTPRoute/shop/new | new public hosts: shop.test",
+			"lost guard apiKey, now public: HTTPRoute/shop/new | new public hosts without an IP allowlist: shop.test",
 			"RoutePolicy/shop/login lost guard apiKey, now public: HTTPRoute/shop/new"},
 		"a login is deleted with a new host": {[]string{keys("wiki"), onWiki}, [][]string{{"!" + onWiki, movedWiki}},
-			lostWiki + " | new public hosts: new.test", "RoutePolicy/wiki/login " + lostWiki},
+			lostWiki + " | new public hosts without an IP allowlist: new.test", "RoutePolicy/wiki/login " + lostWiki},
 		"a login is deleted with a new host and path": {[]string{keys("wiki"), onWiki},
 			[][]string{{"!" + onWiki, strings.Replace(movedWiki, "value: /", "value: /new", 1)}},
-			lostWiki + " | new public hosts: new.test", "RoutePolicy/wiki/login " + lostWiki},
+			lostWiki + " | new public hosts without an IP allowlist: new.test", "RoutePolicy/wiki/login " + lostWiki},
 		"a route leaves a guarded Gateway": {[]string{keys("edge"), onGateway(apiKey), openGateway}, [][]string{{route("shop", "open", "/")}},
 			opened, "HTTPRoute/shop/web " + lostLogin},
 		"a route joins an open Gateway too": {[]string{keys("edge"), onGateway(apiKey), openGateway},
@@ -137,26 +139,26 @@ func TestChangeHasItsGuardsAndPublicHosts(t *testing.T) {
 		"a guarded route's path": {[]string{login[0], onShop("login", apiKey+", localRateLimit: {requests: 5, unit: Second}")},
 			[][]string{{route("shop", "g", "/new")}}, "", ""},
 		"one of two address lists": {[]string{onShop("ip", "ipAllow: [10.0.0.0/8], ipDeny: [10.0.0.1]")}, [][]string{{onShop("ip", "ipDeny: [10.0.0.1]")}},
-			"lost guard ipAllow, now public: HTTPRoute/shop/web | new public hosts: shop.test",
-			"RoutePolicy/shop/ip lost guard ipAllow, now public: HTTPRoute/shop/web"},
+			"lost guard ipAllow, now public without an IP allowlist: HTTPRoute/shop/web | new public hosts without an IP allowlist: shop.test",
+			"RoutePolicy/shop/ip lost guard ipAllow, now public without an IP allowlist: HTTPRoute/shop/web"},
 		"a longer address list": {[]string{onShop("ip", "ipAllow: [10.0.0.0/8]")}, [][]string{{onShop("ip", "ipAllow: [10.0.0.0/8, 192.0.2.1]")}},
 			"weakened guard ipAllow: HTTPRoute/shop/web", "RoutePolicy/shop/ip weakened guard ipAllow: HTTPRoute/shop/web"},
 		"the platform's policy names no team's route": {[]string{onGateway("ipDeny: [10.0.0.1]")}, [][]string{{"!" + onGateway("ipDeny: [10.0.0.1]")}},
 			"lost guard ipDeny: " + allRoutes, "RoutePolicy/edge/all lost guard ipDeny: 3 routes of other teams"},
 		"a deleted AuthService": {append([]string{auth}, emissary...), [][]string{{"!" + auth}},
-			"lost guard authService, now public: " + allRoutes + ", Mapping/wiki/m | new public hosts: blog.test, m.test, shop.test, wiki.test",
+			"lost guard authService, now public: " + allRoutes + ", Mapping/wiki/m | new public hosts without an IP allowlist: blog.test, m.test, shop.test, wiki.test",
 			"AuthService/edge/auth lost guard authService, now public: 4 routes of other teams"},
 		"bypass_auth": {append([]string{auth}, emissary...), [][]string{{mapping(", bypass_auth: true")}},
-			"lost guard authService, now public: Mapping/wiki/m | new public hosts: m.test",
+			"lost guard authService, now public: Mapping/wiki/m | new public hosts without an IP allowlist: m.test",
 			"Mapping/wiki/m lost guard authService, now public: Mapping/wiki/m"},
 		"a client certificate": {[]string{mapping(""), tls, tlsListener, tlsHost(", tls: {ca_secret: tls, cert_required: true}")}, [][]string{{tlsHost("")}},
-			"lost guard clientCertificate, now public: Mapping/wiki/m | new public hosts: m.test",
+			"lost guard clientCertificate, now public: Mapping/wiki/m | new public hosts without an IP allowlist: m.test",
 			"Host/edge/h lost guard clientCertificate, now public: 1 route of other teams"},
 		"a further route of a public host": {nil, [][]string{{other("hostnames: [wiki.test], ")}}, "", ""},
-		"a public route of a guarded host": {[]string{keys("wiki"), onWiki}, [][]string{{other("hostnames: [wiki.test], ")}}, "new public hosts: wiki.test", ""},
-		"a route for all hosts":            {[]string{keys("wiki"), onWiki}, [][]string{{other("")}}, "new public hosts: *", ""},
+		"a public route of a guarded host": {[]string{keys("wiki"), onWiki}, [][]string{{other("hostnames: [wiki.test], ")}}, "new public hosts without an IP allowlist: wiki.test", ""},
+		"a route for all hosts":            {[]string{keys("wiki"), onWiki}, [][]string{{other("")}}, "new public hosts without an IP allowlist: *", ""},
 		"a host that returns": {nil, [][]string{{"!" + route("wiki", "g", "/")}, {route("wiki", "g", "/")}},
-			"new public hosts: wiki.test", ""},
+			"new public hosts without an IP allowlist: wiki.test", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

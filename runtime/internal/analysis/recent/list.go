@@ -178,7 +178,7 @@ func (c Change) Effects(settings int) (lines []Effect) {
 		}
 	}
 	addEach(c.Guards.First)
-	add("new public hosts:", c.PublicHosts, false)
+	add("new public hosts"+withoutAllowList+":", c.PublicHosts, false)
 	add("the certificate no longer names", c.LostHosts, false)
 	add("stops", c.Stopped, true)
 	add("starts", c.Started, true)

@@ -126,7 +126,7 @@ func TestChangeHasItsAuthorAndEffects(t *testing.T) {
 		"two teams": {[]string{"!" + service("shop"), route("blog", "g", "/new")},
 			"blog and shop | ~ HTTPRoute/blog/web, - Service/shop/web | stops HTTPRoute/shop/web | " + newPath + "HTTPRoute/blog/web", []string{"shop platform"}},
 		"a new team": {[]string{"{apiVersion: v1, kind: Namespace, metadata: {name: mail}}", service("mail"), route("mail", "g", "/")},
-			"namespace mail | + HTTPRoute/mail/web, + Service/mail/web | new public hosts: mail.test | starts HTTPRoute/mail/web", nil},
+			"namespace mail | + HTTPRoute/mail/web, + Service/mail/web | new public hosts without an IP allowlist: mail.test | starts HTTPRoute/mail/web", nil},
 		"an address list": {[]string{onGateway("ipAllow: [192.0.2.0/24]")},
 			"platform | + RoutePolicy/edge/all | new guard ipAllow: " + allRoutes + " | ipAllow: (unset) -> 192.0.2.0/24 on 3 routes of 3 teams; can reject requests: " + allRoutes, nil},
 		"a credential": {[]string{onGateway("requestHeaders: {set: {x-key: open-sesame}}")},
@@ -211,7 +211,7 @@ func TestStopKeepsItsCauseUntilTheRouteIsServed(t *testing.T) {
 		t.Errorf("after another change, the stops are %q", got)
 	}
 	g.publish(service("shop"))
-	if got := g.entries()[0]; g.stops() != nil || got != "shop | + Service/shop/web | new public hosts: shop.test | starts HTTPRoute/shop/web" {
+	if got := g.entries()[0]; g.stops() != nil || got != "shop | + Service/shop/web | new public hosts without an IP allowlist: shop.test | starts HTTPRoute/shop/web" {
 		t.Errorf("the stops are %q after %q", g.stops(), got)
 	}
 }
