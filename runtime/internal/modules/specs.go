@@ -131,7 +131,7 @@ func (m *Modules) addUnreadable(d snapshot.Diagnostic, s *snapshot.Snapshot) {
 		names = []string{d.Object.Namespace + "/" + d.Object.Name}
 	case cannotList(d), d.Object.Name == "" && d.Position.File != "":
 		if names = m.acceptedFrom(origin); m.needsPlaceholder(d, s, names) {
-			names = append(names, fmt.Sprintf("%s:%d", filepath.Base(d.Position.File), d.Position.Line))
+			names = append(names, PlaceholderName(d.Position))
 		}
 	}
 	for _, name := range names {
@@ -139,6 +139,11 @@ func (m *Modules) addUnreadable(d snapshot.Diagnostic, s *snapshot.Snapshot) {
 			m.specs.objects = append(m.specs.objects, wasm.Spec{Name: name, Origin: origin, Invalid: fault.New(fault.Spec, "the Translator cannot be read: %s", d.Message)})
 		}
 	}
+}
+
+// PlaceholderName returns the name of a Translator whose own is not readable.
+func PlaceholderName(at snapshot.Position) string {
+	return fmt.Sprintf("%s:%d", filepath.Base(at.File), at.Line)
 }
 
 var skipPolicy = regexp.MustCompile(`(?m)^[^#\n]*\bfailurePolicy["']?\s*:\s*["']?skip\b`)

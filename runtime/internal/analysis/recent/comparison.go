@@ -41,6 +41,8 @@ type comparison struct {
 	stopped, started   []snapshot.Ref
 	// losses include those of earlier steps.
 	losses []certnames.Loss
+	// unreadable is that of Options.
+	unreadable func([]snapshot.Diagnostic) []snapshot.Diagnostic
 
 	edits []edit
 	// isEdited has the objects of the edits.
@@ -75,6 +77,7 @@ func (c *comparison) findEdits() {
 	}
 	c.addExpiredExceptions()
 	c.addEndedGuards()
+	c.addUnreadable()
 	// The platform's edits come first. The stable sort keeps an object's own mark ahead of that of its revision.
 	slices.SortStableFunc(c.edits, func(a, b edit) int {
 		return cmp.Or(strings.Compare(label(a.author), label(b.author)), strings.Compare(a.name, b.name))
@@ -84,6 +87,46 @@ func (c *comparison) findEdits() {
 	for _, e := range c.edits {
 		c.isEdited[e.object] = true
 	}
+}
+
+// addUnreadable adds the unreadable documents that differ. Their objects do not, because a source keeps the previous version or
+// has none. These edits have no object, so that the audit record does not get that previous version again.
+func (c *comparison) addUnreadable() {
+	if c.unreadable == nil || slices.Equal(c.old.input.Findings(), c.now.input.Findings()) {
+		return
+	}
+	hasEdit := map[string]bool{}
+	for _, e := range c.edits {
+		hasEdit[e.name] = true
+	}
+	now := c.unreadableDocuments(c.now.input)
+	for ref, mark := range differences(c.unreadableDocuments(c.old.input), now) {
+		name := cmp.Or(ref.String(), "a manifest")
+		if hasEdit[name] {
+			continue
+		}
+		if c.hasObject(ref) {
+			mark = changed
+		}
+		if doc, isBroken := now[ref]; isBroken {
+			name += " (" + doc.problem + ")"
+		}
+		team := c.teamOf(ref.Namespace)
+		c.edits = append(c.edits, edit{mark: mark, name: name, author: team, about: team})
+	}
+}
+
+// unreadableDocument has a file name and an error in problem. It has no line, which the edit of an earlier document would change.
+type unreadableDocument struct{ text, problem string }
+
+func (c *comparison) unreadableDocuments(s *snapshot.Snapshot) map[snapshot.Ref]unreadableDocument {
+	documents := map[snapshot.Ref]unreadableDocument{}
+	for _, d := range c.unreadable(s.Findings()) {
+		if d.ParentNamespace == "" { // For an annotation, the edit is that of the annotated object.
+			documents[d.Object] = unreadableDocument{d.Document, strings.TrimPrefix(d.Position.File+": "+d.Message, ": ")}
+		}
+	}
+	return documents
 }
 
 // hasExpired reports whether the old result depended on a time that has passed.
@@ -199,7 +242,7 @@ func policyRevisions(s *engine.Set) map[policyName]string {
 }
 
 // differences returns the mark of each key whose value differs.
-func differences[K comparable](old, now map[K]string) map[K]string {
+func differences[K, V comparable](old, now map[K]V) map[K]string {
 	marks := map[K]string{}
 	for key := range old {
 		if _, stays := now[key]; !stays {

@@ -12,8 +12,10 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/recent"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/salvage"
 	"github.com/chancery-gateway/chancery/runtime/internal/settings"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/source/files"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/translators"
@@ -25,6 +27,7 @@ type gateway struct {
 	t         *testing.T
 	evaluator evaluate.Evaluator
 	objects   *snapshot.Snapshot
+	findings  []snapshot.Diagnostic
 	modules   map[string]string
 	log       strings.Builder
 }
@@ -60,7 +63,8 @@ func start(t *testing.T) *gateway {
 	}
 	config, fallback := evaluate.Config{Settings: s, Point: "compile", Shared: &evaluate.Shared{}}.Fork(nil)
 	g := &gateway{t: t, objects: snapshot.Empty(), evaluator: evaluate.Evaluator{Compiler: config.NewCompiler(), Fallback: fallback}}
-	g.History = recent.New(recent.Options{PlatformNamespaces: []string{"edge"}, Modules: g, Log: slog.New(slog.NewTextHandler(&g.log, nil))})
+	g.History = recent.New(recent.Options{PlatformNamespaces: []string{"edge"}, Modules: g, Unreadable: salvage.Unreadable,
+		Log: slog.New(slog.NewTextHandler(&g.log, nil))})
 	site := []string{objecttest.Manifest("GatewayClass", "/c", "controllerName: chancery.dev/gateway-controller"), listener(8080), tenant("shop"), tenant("blog")}
 	for _, namespace := range []string{"shop", "blog", "wiki"} {
 		site = append(site, service(namespace), route(namespace, "g", "/"))
@@ -80,7 +84,7 @@ func (g *gateway) publish(manifests ...string) *translators.Result {
 			put = append(put, objecttest.Decode(g.t, text))
 		}
 	}
-	g.objects = g.objects.Derive(put, remove, nil)
+	g.objects = g.objects.Derive(put, remove, g.findings)
 	r, err := g.evaluator.Evaluate(g.t.Context(), g.objects)
 	if err != nil {
 		g.t.Fatal(err)
@@ -266,3 +270,28 @@ func TestTeamsCannotPushOutThePlatformsChange(t *testing.T) {
 }
 
 const denyShop = `rego: "package chancery.route.names\ndeny contains \"reserved\" if \"shop.test\" in input.route.hosts"`
+
+func TestUnreadableManifestIsAnEditOfItsTeam(t *testing.T) {
+	t.Parallel()
+	g := start(t)
+	const text = "apiVersion: chancery.dev/v1alpha1\nkind: RoutePolicy\nmetadata: {name: office, namespace: shop}\nspec:\n" +
+		"  targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: web}]\n  ipAllow: [10.0.0.0/8\n"
+	broken, err := files.Load([]string{"-"}, strings.NewReader(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	findings := broken.Findings()
+	findings[0].Position.File = "shop.yaml"
+	g.findings = findings
+	g.publish()
+	const want = "shop | + RoutePolicy/shop/office (shop.yaml: did not find expected ',' or ']') | stops HTTPRoute/shop/web"
+	if got := g.entries(); !slices.Equal(got, []string{want}) || !slices.Equal(g.stops(), []string{"shop team"}) {
+		t.Errorf("got %q and the stops %q, want %q", got, g.stops(), want)
+	}
+	g.publish(route("blog", "g", "/new"))
+	g.findings = nil
+	g.publish(onShop("office", "ipAllow: [10.0.0.0/8]"))
+	if got := g.List().Changes; got[1].Title() != "~ HTTPRoute/blog/web" || got[0].Title() != "+ RoutePolicy/shop/office" {
+		t.Errorf("after another team's edit and the fix, got %q", g.entries())
+	}
+}

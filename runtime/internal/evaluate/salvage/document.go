@@ -63,6 +63,33 @@ func Read(cause *snapshot.Diagnostic) *Document {
 	return readLongestPrefix(cause)
 }
 
+// IsUnreadable reports whether a diagnostic is the error of a document that cannot be decoded, as with invalid YAML.
+func IsUnreadable(d *snapshot.Diagnostic) bool {
+	return d.Severity == snapshot.Error && d.Document != ""
+}
+
+// WithNames gives a syntax error the object that the readable part of its document names, as the evaluator does. The error
+// then counts for that object's team.
+func WithNames(all []snapshot.Diagnostic) []snapshot.Diagnostic {
+	all = slices.Clone(all)
+	for i := range all {
+		d := &all[i]
+		isNameless := d.Object.Name == "" && d.ParentNamespace == "" // An annotation could name another team's object.
+		if !isNameless || d.Document == "" {
+			continue
+		}
+		if doc := Read(d); doc != nil && doc.Ref.Name != "" {
+			d.Object = doc.Ref
+		}
+	}
+	return all
+}
+
+// Unreadable returns the errors of the documents that cannot be decoded, with the names of their objects.
+func Unreadable(all []snapshot.Diagnostic) []snapshot.Diagnostic {
+	return slices.DeleteFunc(WithNames(all), func(d snapshot.Diagnostic) bool { return !IsUnreadable(&d) })
+}
+
 // HaveSameDocument reports whether Read returns the same for two errors.
 func HaveSameDocument(a, b *snapshot.Diagnostic) bool {
 	hasSamePlace := a.Object == b.Object && a.ParentNamespace == b.ParentNamespace && isInAnnotation(a) == isInAnnotation(b)

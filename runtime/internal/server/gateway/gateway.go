@@ -25,6 +25,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/recent"
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/replicas"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/salvage"
 	"github.com/chancery-gateway/chancery/runtime/internal/modules"
 	"github.com/chancery-gateway/chancery/runtime/internal/proxy/fence"
 	"github.com/chancery-gateway/chancery/runtime/internal/proxy/jwks"
@@ -218,7 +219,7 @@ func Run(ctx context.Context, o Options) error {
 	if s.Statsd && binary == "" {
 		o.Log.Warn("--statsd has no effect with --envoy none; configure the StatsD sink in each proxy's bootstrap")
 	}
-	history := recent.Options{PlatformNamespaces: s.PlatformNamespaces(), Recorder: o.Recorder, Log: o.Log}
+	history := recent.Options{PlatformNamespaces: s.PlatformNamespaces(), Recorder: o.Recorder, Log: o.Log, Unreadable: salvage.Unreadable}
 	if o.Modules != nil {
 		g.metrics.Register(o.Modules.Collector())
 		history.Modules = o.Modules

@@ -21,26 +21,11 @@ type finding struct {
 	Link string
 	// IsWaived marks a violation that an exception allows.
 	IsWaived bool
+	// IsUnreadable marks an error such as invalid YAML, which has no field to look for.
+	IsUnreadable bool
 	// Equal are the first of the further diagnostics with the same content. Repeats counts all of them.
 	Equal   []finding
 	Repeats int
-}
-
-// withSalvagedNames gives a syntax error the object that the readable part of its document names, as the evaluator does. The error
-// then counts for that object's team.
-func withSalvagedNames(all []snapshot.Diagnostic) []snapshot.Diagnostic {
-	all = slices.Clone(all)
-	for i := range all {
-		d := &all[i]
-		isNameless := d.Object.Name == "" && d.ParentNamespace == "" // An annotation could name another team's object.
-		if !isNameless || d.Document == "" {
-			continue
-		}
-		if doc := salvage.Read(d); doc != nil && doc.Ref.Name != "" {
-			d.Object = doc.Ref
-		}
-	}
-	return all
 }
 
 // addDiagnostics counts the diagnostics, and lists those that the search finds, the gravest first.
@@ -100,6 +85,7 @@ func rows(ds []snapshot.Diagnostic) (all []finding) {
 			r.Title, r.Help = d.Code.Title, cmp.Or(d.Help, d.Code.Cure)
 		}
 		r.IsWaived = d.Code == engine.CodeWaived
+		r.IsUnreadable = salvage.IsUnreadable(&d)
 		if d.Object.Name != "" {
 			r.Link = objectLink(d.Object)
 		}

@@ -3,8 +3,10 @@ package page
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/salvage"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -21,9 +23,9 @@ func Incidents(s State) []Incident {
 	if s.Result == nil || s.Result.Program == nil || s.Result.Admitted == nil {
 		return list
 	}
-	s.Findings = withSalvagedNames(s.Findings)
+	s.Findings = salvage.WithNames(s.Findings)
 	states, incidents := routeStates(&s, s.newTracker())
-	for _, x := range inTurns(slices.Concat(denials(s.Findings, states, incidents), incidents)) {
+	for _, x := range inTurns(slices.Concat(removals(s.Findings, states, incidents), incidents)) {
 		incident := Incident{Kind: x.Kind, Message: x.Text()}
 		for _, route := range x.Routes {
 			incident.Routes = append(incident.Routes, route.String())
@@ -39,9 +41,9 @@ type incidentRow struct {
 	Routes        someLinks
 }
 
-// denials returns an incident for each policy or grant that removes routes. Such a route is not in the program, so its requests get 404
-// or go to another route. One that is closed instead has an incident already.
-func denials(diagnostics []snapshot.Diagnostic, states map[snapshot.Ref]routeState, known []serving.Incident) (all []serving.Incident) {
+// removals returns an incident for each policy, grant or unreadable manifest that removes routes. Such a route is not in the program, so
+// its requests get 404 or go to another route. One that is closed instead has an incident already.
+func removals(diagnostics []snapshot.Diagnostic, states map[snapshot.Ref]routeState, known []serving.Incident) (all []serving.Incident) {
 	isListed := map[snapshot.Ref]bool{}
 	for _, x := range known {
 		for _, route := range x.Routes {
@@ -49,8 +51,17 @@ func denials(diagnostics []snapshot.Diagnostic, states map[snapshot.Ref]routeSta
 		}
 	}
 	routes := map[string][]snapshot.Ref{}
+	var unreadable []serving.Incident
 	for _, d := range diagnostics {
-		if !isDenial(d) || states[d.Object] < denied || isListed[d.Object] {
+		if states[d.Object] < denied || isListed[d.Object] {
+			continue
+		}
+		if salvage.IsUnreadable(&d) {
+			message := strings.TrimPrefix(d.Position.String()+": "+d.Message, ": ") // An object of a cluster has no file.
+			unreadable = append(unreadable, serving.Incident{Kind: "invalid", Message: message, Routes: []snapshot.Ref{d.Object}})
+			isListed[d.Object] = true
+		}
+		if !isDenial(d) {
 			continue
 		}
 		message := d.Code.Title
@@ -64,7 +75,7 @@ func denials(diagnostics []snapshot.Diagnostic, states map[snapshot.Ref]routeSta
 		all = append(all, serving.Incident{Kind: stateNames[denied], Message: message, Routes: slices.Compact(routes[message])})
 	}
 	slices.SortStableFunc(all, func(a, b serving.Incident) int { return len(b.Routes) - len(a.Routes) })
-	return all
+	return append(all, unreadable...)
 }
 
 // isDenial reports whether a policy or a Tenant's grant keeps the object from being served.

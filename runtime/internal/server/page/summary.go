@@ -117,7 +117,7 @@ func (v *view) summarize() *summary {
 	tracker := v.newTracker()
 	states, incidents := routeStates(&v.State, tracker)
 	s, byTeam := &summary{states: states, backends: tracker.Backends(), incidents: incidents, tracker: tracker}, map[grid.Team]*routeCounts{}
-	s.Incidents = cut(v, "incidents", v.incidentRows(slices.Concat(denials(v.Findings, states, incidents), incidents)))
+	s.Incidents = cut(v, "incidents", v.incidentRows(slices.Concat(removals(v.Findings, states, incidents), incidents)))
 	s.Backends, s.RoutesWith5xx = v.failingBackends(s)
 	var failing []snapshot.Ref
 	for ref, state := range states {

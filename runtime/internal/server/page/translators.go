@@ -4,6 +4,7 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/salvage"
 	"github.com/chancery-gateway/chancery/runtime/internal/modules"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
@@ -40,7 +41,35 @@ func translatorRows(reports []modules.Report, diagnostics []snapshot.Diagnostic)
 		}
 		rows = append(rows, row)
 	}
+	rows = append(rows, unreadableTranslators(reports, diagnostics)...)
 	return moveToEnd(rows, func(r translatorRow) bool { return r.Diagnostics == "" })
+}
+
+// unreadableTranslators lists the invalid manifests without a report. The gateway has one only if it waits for the Translator, which
+// it does not with failurePolicy: skip.
+func unreadableTranslators(reports []modules.Report, diagnostics []snapshot.Diagnostic) (rows []translatorRow) {
+	isListed := map[string]bool{}
+	for _, r := range reports {
+		isListed[r.Name] = true
+	}
+	for _, d := range diagnostics {
+		if !salvage.IsUnreadable(&d) || d.Object.GroupKind() != modules.KindTranslator {
+			continue
+		}
+		name := modules.PlaceholderName(d.Position)
+		if !isListed[name] && d.Object.Name != "" {
+			name = d.Object.Namespace + "/" + d.Object.Name
+		}
+		if isListed[name] {
+			continue
+		}
+		isListed[name] = true
+		row := translatorRow{Report: modules.Report{Name: name, Source: d.Position.String()}}
+		row.States = []translatorState{{"error", "invalid", d.Message}}
+		row.Diagnostics = link(url.Values{"view": {"findings"}, "q": {d.Object.String()}})
+		rows = append(rows, row)
+	}
+	return rows
 }
 
 func problemsOf(r modules.Report) (states []translatorState) {

@@ -99,7 +99,7 @@ func (v *view) Menu() (menu []menuItem) {
 	add("Diagnostics", "findings", true)
 	add("Policies", "policies", v.PolicyRows.Total > 0)
 	add("Exceptions", "exceptions", v.Exceptions.Total > 0)
-	add("Translators", "modules", len(v.Modules) > 0)
+	add("Translators", "modules", v.ModuleRows.Total > 0)
 	add("Routes", "routes", true)
 	add("Envoy proxies", "envoys", true)
 	return menu

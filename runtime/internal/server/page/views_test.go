@@ -154,3 +154,22 @@ func TestTenantSeesNoChangeOfAnotherTeam(t *testing.T) {
 	expectText(t, s, "?view=changes", "blog - Service/blog/web", "platform + Policy/chancery/names stops HTTPRoute/blog/web", "Tenant/blog")
 	expectText(t, s, "?view=changes&tenant=shop", "shop - Service/shop/web stops HTTPRoute/shop/web", "platform + Policy/chancery/names", "!blog")
 }
+
+func TestOverviewNamesTheYAMLErrorOfARouteThatIsNotServed(t *testing.T) {
+	t.Parallel()
+	s := site(t, "apiVersion: getambassador.io/v3alpha1\nkind: Mapping\nmetadata: {name: cart, namespace: app}\nspec:\n  prefix: [/")
+	at := s.Findings[0].Position.String()
+	expectText(t, s, "", "invalid "+at+": did not find expected ',' or ']'. Routes: Mapping/app/cart", "Errors CH-FILE-001 Mapping/app/cart "+at+": ")
+	if got := Incidents(s); len(got) != 1 || got[0].Kind != "invalid" {
+		t.Errorf("got the incidents %v", got)
+	}
+}
+
+func TestPageHidesCredentialsInResponseHeaders(t *testing.T) {
+	t.Parallel()
+	s := site(t, mapping("app/web", "prefix: /, service: web, add_response_headers: "+
+		"{Authorization: {value: t0ken}, x-api-key: {value: t0ken}, set-cookie: {value: t0ken}, x-release: {value: blue}}"))
+	for _, query := range []string{"?object=Mapping/app/web", "?url=http://shop.test/"} {
+		expectText(t, s, query, "x-api-key", "blue", "!t0ken")
+	}
+}
