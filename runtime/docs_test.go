@@ -35,16 +35,13 @@ func TestDocumentationLinks(t *testing.T) {
 	}
 }
 
-// anchors returns the link targets that GitHub derives from the headings of a page, and its explicit anchors.
+// anchors returns the link targets that GitHub derives from the headings of a page.
 func anchors(t *testing.T, page string) (names []string) {
 	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
 	}
 	punctuation := regexp.MustCompile(`[^\w -]`)
-	for _, m := range regexp.MustCompile(`<a id="([\w-]+)">`).FindAllStringSubmatch(string(text), -1) {
-		names = append(names, m[1])
-	}
 	for line := range strings.Lines(string(text)) {
 		if strings.HasPrefix(line, "#") {
 			title := strings.TrimSpace(punctuation.ReplaceAllString(line, ""))
