@@ -26,6 +26,8 @@ const (
 	reviewCPULimit = time.Second
 	// cachedCosts is far above the number of tenants, because each load reads the result of every tenant.
 	cachedCosts = 50_000
+	// childIdleTime is how long the child of a review waits for the next review. A start costs as much as about 20 ordinary checks.
+	childIdleTime = 2 * time.Second
 )
 
 // The state of the cost checks is shared by all Loaders, because the gateway and the webhook each have their own.
@@ -35,6 +37,8 @@ var (
 	knownCosts, _   = lru.New[[32]byte, costReport](cachedCosts) // The same.
 	// childSlots has an element for each running child process.
 	childSlots = make(chan struct{}, 2)
+	// idleChildren passes the child of a finished review to the next check, together with its element of childSlots.
+	idleChildren = make(chan *costProcess)
 	// loadSlot lets one Loader check at a time. The others usually need the same results.
 	loadSlot = make(chan struct{}, 1)
 )
@@ -118,7 +122,7 @@ func (r *TenantRego) knownCost() (costReport, bool) {
 // Review runs the cost check for the webhook, and returns the error that rejects the edited Policy, or nil. It is safe for
 // concurrent use. After it has passed, no Loader of this process starts a child for the same Rego.
 func (r *TenantRego) Review(ctx context.Context, edited *snapshot.Object) *snapshot.Diagnostic {
-	c := &costChecker{limit: reviewCPULimit, executable: ownExecutable}
+	c := &costChecker{limit: reviewCPULimit, executable: ownExecutable, sharesChild: true}
 	defer c.close()
 	err := c.check(ctx, r)
 	if err == nil || errors.Is(err, errCannotStart) { // The dry run reports the latter.
@@ -182,7 +186,7 @@ func (b *builder) rejectTenant(tenant string, err error) {
 // checkCosts returns the result of the cost check of each tenant that has Rego. The platform's unit must be compiled.
 func (b *builder) checkCosts() map[string]error {
 	results := map[string]error{}
-	c := &costChecker{limit: b.loader.cpuLimit, executable: b.loader.executable, slots: []chan struct{}{loadSlot}}
+	c := &costChecker{limit: b.loader.cpuLimit, executable: b.loader.executable, needsLoadSlot: true}
 	defer c.close()
 	for _, tenant := range slices.Sorted(maps.Keys(b.set.objects)) {
 		if r := b.set.TenantRego(tenant); r != nil {
@@ -196,9 +200,12 @@ func (b *builder) checkCosts() map[string]error {
 type costChecker struct {
 	limit      time.Duration
 	executable func() (string, error)
-	// slots are taken before childSlots. held are the taken ones.
-	slots, held []chan struct{}
-	child       *costProcess
+	// sharesChild is set for a review, which checks only one tenant. It uses an idle child, and leaves its own idle.
+	sharesChild   bool
+	needsLoadSlot bool
+	hasLoadSlot   bool
+	hasChildSlot  bool
+	child         *costProcess
 	// cannotStart keeps the other tenants of a load from trying again.
 	cannotStart error
 }
@@ -219,7 +226,10 @@ func (c *costChecker) check(ctx context.Context, r *TenantRego) error {
 }
 
 func (c *costChecker) measureInTurn(ctx context.Context, r *TenantRego) (costReport, error) {
-	if err := c.takeSlots(ctx); err != nil {
+	if err := c.takeLoadSlot(ctx); err != nil {
+		return costReport{}, err
+	}
+	if err := c.takeChildSlot(ctx, r.library); err != nil {
 		return costReport{}, err
 	}
 	if report, isKnown := r.knownCost(); isKnown { // Another check has ended meanwhile.
@@ -238,15 +248,35 @@ func (c *costChecker) measureInTurn(ctx context.Context, r *TenantRego) (costRep
 	return report, nil
 }
 
-func (c *costChecker) takeSlots(ctx context.Context) error {
-	for _, slot := range append(c.slots, childSlots)[len(c.held):] {
-		select {
-		case slot <- struct{}{}:
-			c.held = append(c.held, slot)
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
+func (c *costChecker) takeLoadSlot(ctx context.Context) error {
+	if !c.needsLoadSlot || c.hasLoadSlot {
+		return nil
 	}
+	select {
+	case loadSlot <- struct{}{}:
+		c.hasLoadSlot = true
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// takeChildSlot takes a free slot, or that of an idle child.
+func (c *costChecker) takeChildSlot(ctx context.Context, library *sharedLibrary) error {
+	if c.hasChildSlot {
+		return nil
+	}
+	select {
+	case childSlots <- struct{}{}:
+	case c.child = <-idleChildren:
+		canUse := c.sharesChild && reflect.DeepEqual(c.child.library, library.source)
+		if !canUse {
+			_ = c.stopChild() // Its reports have arrived.
+		}
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	c.hasChildSlot = true
 	return nil
 }
 
@@ -280,8 +310,11 @@ func (c *costChecker) measure(ctx context.Context, r *TenantRego) (costReport, e
 	return costReport{}, c.cannotStart
 }
 
-// ask starts a child if none runs. After an error, none runs.
+// ask starts a child if none runs. A child that fails is stopped.
 func (c *costChecker) ask(ctx context.Context, r *TenantRego) (report costReport, err error) {
+	if ctx.Err() != nil {
+		return report, context.Cause(ctx)
+	}
 	if c.child == nil {
 		if c.child, err = startCostProcess(ctx, c.executable, r.library.source); err != nil {
 			return report, err
@@ -289,7 +322,7 @@ func (c *costChecker) ask(ctx context.Context, r *TenantRego) (report costReport
 	}
 	request := r.request
 	request.CPULimit = c.limit
-	if report, err = c.child.measure(request); err != nil {
+	if report, err = c.child.measure(ctx, request); err != nil {
 		return report, c.stopChild()
 	}
 	return report, nil
@@ -305,8 +338,24 @@ func (c *costChecker) stopChild() (ended error) {
 }
 
 func (c *costChecker) close() {
-	_ = c.stopChild() // Its reports have arrived.
-	for _, slot := range c.held {
-		<-slot
+	switch {
+	case c.sharesChild && c.child != nil:
+		go offerChild(c.child)
+	case c.hasChildSlot:
+		_ = c.stopChild() // Its reports have arrived.
+		<-childSlots
+	}
+	if c.hasLoadSlot {
+		<-loadSlot
+	}
+}
+
+// offerChild passes a child and its slot to the next check, or ends both after childIdleTime.
+func offerChild(child *costProcess) {
+	select {
+	case idleChildren <- child:
+	case <-time.After(childIdleTime):
+		_ = child.stop() // Its reports have arrived.
+		<-childSlots
 	}
 }

@@ -217,6 +217,33 @@ func TestReviewWithoutAResultIsRejected(t *testing.T) {
 	}
 }
 
+// It is not parallel, because the checks of other tests would end the idle children.
+func TestReviewsShareChildrenThatHaveTheirLibrary(t *testing.T) {
+	children := 0
+	review := func(library string) {
+		in := sourcesOf(regoFiles("package chancery.lib.l\nlimit := "+library), tenantPolicy(newTenant(), "p", denyAll))
+		in.PlatformOnly = true
+		c := &costChecker{limit: reviewCPULimit, sharesChild: true, executable: func() (string, error) {
+			children++
+			return ownExecutable()
+		}}
+		defer c.close()
+		if err := c.check(t.Context(), NewLoader().Load(in).TenantRego(in.Policies[0].Object.Namespace)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for range 20 {
+		review("1")
+	}
+	if children > cap(childSlots) {
+		t.Errorf("20 reviews start %d children, want at most one for each slot", children)
+	}
+	children = 0
+	review("2")
+	testenv.Same(t, "children for another library", children, 1)
+	testenv.Eventually(t, "the idle children have ended", func() bool { return len(childSlots) == 0 })
+}
+
 func TestAtMostTwoChildrenRun(t *testing.T) {
 	t.Parallel()
 	var running atomic.Int64

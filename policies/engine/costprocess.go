@@ -48,19 +48,22 @@ func ownExecutable() (string, error) {
 
 // costProcess is the parent's side of a child process for the cost check.
 type costProcess struct {
+	library  librarySource
 	command  *exec.Cmd
 	pipes    []*os.File
 	requests *gob.Encoder
 	reports  *gob.Decoder
 }
 
-// startCostProcess returns a child that has the shared rules. It is killed when ctx ends.
+// startCostProcess returns a child that has the shared rules. It is killed if ctx ends before it is ready.
 func startCostProcess(ctx context.Context, executable func() (string, error), library librarySource) (*costProcess, error) {
-	p := &costProcess{}
-	if err := p.start(ctx, executable); err != nil {
+	p := &costProcess{library: library}
+	if err := p.start(executable); err != nil {
 		p.closePipes()
 		return nil, fmt.Errorf("%w: %w", errCannotStart, err)
 	}
+	spare := context.AfterFunc(ctx, p.kill)
+	defer spare()
 	var isReady bool
 	if err := p.reports.Decode(&isReady); err != nil {
 		ended := p.stop()
@@ -77,7 +80,7 @@ func startCostProcess(ctx context.Context, executable func() (string, error), li
 }
 
 // start connects the child through pipes of their own, because an init function can write to standard output.
-func (p *costProcess) start(ctx context.Context, executable func() (string, error)) error {
+func (p *costProcess) start(executable func() (string, error)) error {
 	path, errPath := executable()
 	childReads, requests, errRequests := os.Pipe()
 	reports, childWrites, errReports := os.Pipe()
@@ -88,19 +91,26 @@ func (p *costProcess) start(ctx context.Context, executable func() (string, erro
 	}
 	p.requests = gob.NewEncoder(requests)
 	p.reports = gob.NewDecoder(reports)
-	p.command = exec.CommandContext(ctx, path)
+	p.command = exec.Command(path)
 	p.command.Args = []string{"chancery-rego-check"}
 	p.command.Env = []string{childVariable + "=1", "GOMAXPROCS=1"}
 	p.command.ExtraFiles = []*os.File{childReads, childWrites}
 	return p.command.Start()
 }
 
-func (p *costProcess) measure(request costRequest) (report costReport, err error) {
+// measure kills the child if ctx ends before its report.
+func (p *costProcess) measure(ctx context.Context, request costRequest) (report costReport, err error) {
+	spare := context.AfterFunc(ctx, p.kill)
+	defer spare()
 	if err := p.requests.Encode(request); err != nil {
 		return report, err
 	}
 	err = p.reports.Decode(&report)
 	return report, err
+}
+
+func (p *costProcess) kill() {
+	_ = p.command.Process.Kill() // It fails only if the child has ended.
 }
 
 // stop waits for the child, which exits at the end of its requests. It returns how the child has ended.
