@@ -24,8 +24,20 @@ type costChecks struct {
 	// collecting guards admitter, which loads only the platform's policies.
 	collecting chan struct{}
 	admitter   *policies.Admitter
-	// turns has a channel for each tenant, with an element while one of its Policies is reviewed.
-	turns sync.Map
+	// checkTurns and dryRunTurns have a channel for each tenant, with an element while one of its Policies is in that step.
+	checkTurns, dryRunTurns sync.Map
+}
+
+// takeTurn waits until the tenant's earlier reviews have left a step. It reports false if ctx ends first.
+func takeTurn(ctx context.Context, turns *sync.Map, tenant string) (endTurn func(), isTaken bool) {
+	stored, _ := turns.LoadOrStore(tenant, make(chan struct{}, 1))
+	turn := stored.(chan struct{})
+	select {
+	case turn <- struct{}{}:
+		return func() { <-turn }, true
+	case <-ctx.Done():
+		return func() {}, false
+	}
 }
 
 func isPolicy(o *snapshot.Object) bool { return o != nil && o.GroupKind() == policy.KindPolicy }
@@ -43,32 +55,40 @@ func (a *Reviewer) changesTenantRego(q *admissionRequest) bool {
 	return !engine.SameCost(new(policy.SalvageSpec[policy.PolicySpec](old)), new(policy.SalvageSpec[policy.PolicySpec](o)))
 }
 
-// checkCostInTurn is checkCost, after the tenant's earlier reviews have ended. The turn lasts for the whole review, because Rego
-// just below the limit takes that long again in the dry run.
+// checkCostInTurn is checkCost, after the tenant's earlier checks have ended. It then waits for the tenant's earlier dry runs,
+// because Rego just below the limit takes that long again there.
 func (a *Reviewer) checkCostInTurn(ctx context.Context, q *admissionRequest) (endTurn func(), decided *admissionResponse) {
 	endTurn = func() {}
 	if !a.changesTenantRego(q) {
 		return endTurn, nil
 	}
 	webhook.ReleaseSlot(ctx)
+	checkCtx := ctx
 	// The API server would store the Policy after a late rejection, so a pod that lacks CPU gets a wider margin.
 	if deadline, hasDeadline := ctx.Deadline(); hasDeadline {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, time.Until(deadline)*5/6, errCostTimeout)
+		checkCtx, cancel = context.WithTimeoutCause(ctx, time.Until(deadline)*5/6, errCostTimeout)
 		defer cancel()
 	}
-	rego, decided := a.collectRego(ctx, q)
+	rego, decided := a.collectRego(checkCtx, q)
 	if rego == nil {
 		return endTurn, decided
 	}
-	stored, _ := a.costs.turns.LoadOrStore(rego.Tenant(), make(chan struct{}, 1))
-	turn := stored.(chan struct{})
-	select {
-	case turn <- struct{}{}:
-		return func() { <-turn }, costResponse(q, rego.Review(ctx, q.subject()))
-	case <-ctx.Done():
-		return endTurn, costResponse(q, new(engine.CostError(q.subject(), errCostTimeout)))
+	if failure := a.costs.reviewInTurn(checkCtx, rego, q.subject()); failure != nil {
+		return endTurn, costResponse(q, failure)
 	}
+	// The Rego has passed, so a timeout from here on only skips the dry run, as for any other object.
+	endTurn, _ = takeTurn(ctx, &a.costs.dryRunTurns, rego.Tenant())
+	return endTurn, nil
+}
+
+func (c *costChecks) reviewInTurn(ctx context.Context, rego *engine.TenantRego, edited *snapshot.Object) *snapshot.Diagnostic {
+	endTurn, isTaken := takeTurn(ctx, &c.checkTurns, rego.Tenant())
+	defer endTurn()
+	if !isTaken {
+		return new(engine.CostError(edited, errCostTimeout))
+	}
+	return rego.Review(ctx, edited)
 }
 
 // checkCost returns the response to a request that must not get a dry run, or else nil.

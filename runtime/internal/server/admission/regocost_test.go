@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
@@ -66,6 +68,22 @@ func TestOnlyChangedRegoIsRejectedForLackOfTime(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestCheapRegoIsAdmittedBehindADryRunOfItsTenant(t *testing.T) {
+	t.Parallel()
+	policy := shopRules("p", "", `warn contains "w" if input.route.timeout_ms == 2`)
+	newCluster(t, shopTenant).expect(policy, "", true, "") // The cost is now known, so no child process runs in the bubble.
+	c := newCluster(t, shopTenant)
+	synctest.Test(t, func(t *testing.T) {
+		endTurn, _ := c.reviewer.checkCostInTurn(t.Context(), &admissionRequest{Operation: "CREATE", Object: c.json(policy)})
+		defer endTurn()
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		r := c.reviewer.validateInTime(ctx, &admissionRequest{Operation: "CREATE", Object: c.json(policy)})
+		testenv.Same(t, "allowed", r.Allowed, true)
+		testenv.Same(t, "dry runs", c.reviewer.Trial.Compiles(), 0)
+	})
 }
 
 func TestReviewEndsTheTenantsTurn(t *testing.T) {
