@@ -56,11 +56,13 @@ data:
       local failure = nil
       for _, c in ipairs(entry.conditions or {}) do
         local fails = required[c.type] and c.status == "False"
+        -- After a rollback, 0.18.0 neither updates nor removes the condition chancery.dev/PoliciesMet.
+        local isOutdated = c.observedGeneration ~= obj.metadata.generation
         if fails and tolerated[c.reason] then
           health.message = health.message or c.message
         elseif fails then
           failure = failure or c
-        elseif c.type == "chancery.dev/PoliciesMet" and c.status == "False" then
+        elseif c.type == "chancery.dev/PoliciesMet" and c.status == "False" and not isOutdated then
           violations = c.message
         end
       end

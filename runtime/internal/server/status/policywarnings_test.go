@@ -131,3 +131,21 @@ func TestRouteHasAConditionWhileItViolatesPolicies(t *testing.T) {
 		}
 	}
 }
+
+// 0.18.0 keeps the condition after a rollback, as it keeps those of other controllers.
+func TestArgoOmitsTheViolationsOfAnEarlierGeneration(t *testing.T) {
+	t.Parallel()
+	checks := healthtest.Read(t, "../../../deploy/gitops/argocd.yaml")
+	route := map[string]any{
+		"kind":     "Mapping",
+		"metadata": map[string]any{"generation": 2},
+		"status": map[string]any{"conditions": []any{
+			map[string]any{"type": policiesMet, "status": "False", "observedGeneration": 1, "message": "the route violates policies: a (warned)"},
+			map[string]any{"type": ready, "status": "True", "observedGeneration": 2},
+		}},
+	}
+	health, message := checks.ArgoWithMessage(t, "getambassador.io", "Mapping", route)
+	if health != "Healthy" || message != "" {
+		t.Errorf("got %s with %q, want Healthy without a message", health, message)
+	}
+}
