@@ -12,7 +12,8 @@ func awaitedClosures(r *translators.Result) (warnings []snapshot.Diagnostic, err
 	if r.Intermediate.Grants == nil {
 		return nil, nil
 	}
-	later, err := assume.WeighWithCertificates(r, r.Intermediate.Grants.Tenants...)
+	var estimator assume.HeapEstimator
+	later, err := estimator.WeighWithCertificates(r, r.Intermediate.Grants.Tenants...)
 	if later == nil {
 		return nil, err
 	}

@@ -9,9 +9,16 @@ import (
 	"github.com/chancery-gateway/chancery/translators"
 )
 
+// HeapEstimator keeps its compiler between estimates, so that the next one compiles only the changed routes. The zero value is
+// ready. It is not safe for concurrent use.
+type HeapEstimator struct {
+	// preview was derived from source.
+	source, preview *translators.Compiler
+}
+
 // WeighWithCertificates estimates the heap of the tenants' routes once the Secrets of their listeners exist. No webhook reviews those
 // Secrets, and each adds a route table. The result has only the routes of the tenants that lack one, and is nil if there are none.
-func WeighWithCertificates(r *translators.Result, tenants ...*tenancy.Tenant) (*translators.Result, error) {
+func (e *HeapEstimator) WeighWithCertificates(r *translators.Result, tenants ...*tenancy.Tenant) (*translators.Result, error) {
 	var missing []snapshot.Ref
 	isWaiting := map[string]bool{}
 	for _, t := range tenants {
@@ -46,5 +53,9 @@ func WeighWithCertificates(r *translators.Result, tenants ...*tenancy.Tenant) (*
 			}
 		}
 	}
-	return r.Intermediate.Compiler.PreviewWithHeapLimit().Compile(objects.Derive(r.Admitted, put, remove, nil)), nil
+	if e.source != r.Intermediate.Compiler {
+		e.source = r.Intermediate.Compiler
+		e.preview = e.source.PreviewWithHeapLimit()
+	}
+	return e.preview.Compile(objects.Derive(r.Admitted, put, remove, nil)), nil
 }

@@ -92,6 +92,15 @@ func TestWebhookCountsListenersThatWaitForTheirSecrets(t *testing.T) {
 			}
 		})
 	}
+	t.Run("earlier reviews do not count", func(t *testing.T) {
+		t.Parallel()
+		cluster := newCluster(t, set(2), route, tenant, gateway, selectingService, originsPolicy(10, ""))
+		cluster.expect(set(4), set(2), false, reason)
+		cluster.expect(set(3), set(2), true, "")
+		cluster.expect(set(4), set(2), false, reason)
+		cluster.store(strings.Replace(tenant, "maxRouteHeapMiB: 1", "maxRouteHeapMiB: 2", 1))
+		cluster.expect(set(4), set(2), true, "")
+	})
 }
 
 func TestBrakeCoversALowerHeapLimit(t *testing.T) {

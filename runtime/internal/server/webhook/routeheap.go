@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/input/assume"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators"
@@ -13,7 +12,8 @@ import (
 
 // raisedExcess returns an error if a team's edit takes its routes further above their Tenant's maxRouteHeapMiB, and otherwise nil.
 // The closed objects cannot show that: the edit can be of a RoutePolicy, or leave the same objects closed.
-func raisedExcess(e Edit, base, edited *translators.Result) (*snapshot.Diagnostic, error) {
+func (w *workspace) raisedExcess(e Edit, edited *translators.Result) (*snapshot.Diagnostic, error) {
+	base := w.base
 	grants := edited.Intermediate.Grants
 	if e.Deletion || !grants.Enforced() {
 		return nil, nil
@@ -25,15 +25,17 @@ func raisedExcess(e Edit, base, edited *translators.Result) (*snapshot.Diagnosti
 	if excessOf(edited, tenant) > excessOf(base, tenant) {
 		return excessError(e, edited, tenant, "with this change"), nil
 	}
-	after, err := assume.WeighWithCertificates(edited, tenant)
+	after, err := w.heapEstimator.WeighWithCertificates(edited, tenant)
 	if after == nil || excessOf(after, tenant) == 0 {
 		return nil, err
 	}
-	before, err := assume.WeighWithCertificates(base, tenant)
+	// The next estimate can reuse the memory of these diagnostics.
+	raised := excessError(e, after, tenant, "with this change, and once the missing Secrets of the tenant's listeners exist")
+	before, err := w.heapEstimator.WeighWithCertificates(base, tenant)
 	if err != nil || excessOf(after, tenant) <= excessOf(cmp.Or(before, base), tenant) {
 		return nil, err
 	}
-	return excessError(e, after, tenant, "with this change, and once the missing Secrets of the tenant's listeners exist"), nil
+	return raised, nil
 }
 
 func excessOf(r *translators.Result, tenant *tenancy.Tenant) int64 {

@@ -8,6 +8,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
+	"github.com/chancery-gateway/chancery/runtime/internal/input/assume"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
@@ -41,6 +42,7 @@ type prepared struct {
 	baseViolations  map[problem.ViolationKey]bool
 	baseUnevaluated map[snapshot.Ref]string
 	comparer        access.Comparer
+	heapEstimator   assume.HeapEstimator
 	isSlow          bool
 }
 
@@ -90,7 +92,7 @@ func (w *workspace) diagnose(ctx context.Context, live *snapshot.Snapshot, e Edi
 	if err != nil {
 		return nil, nil, err
 	}
-	excess, err := raisedExcess(e, w.base, r)
+	excess, err := w.raisedExcess(e, r)
 	if err != nil {
 		return nil, nil, err
 	}
