@@ -49,7 +49,7 @@ func (s *Set) Replay(ctx context.Context, ph Phase, policy *Policy, input InputF
 	return r.replay
 }
 
-// withPrints returns a compiler that keeps print calls. It returns the ordinary one if they do not compile.
+// withPrints returns a compiler that keeps print calls. It returns the ordinary one if there are none, or if they do not compile.
 func (u *compileUnit) withPrints() *ast.Compiler {
 	u.printOnce.Do(func() {
 		modules := map[string]*ast.Module{}
@@ -60,6 +60,11 @@ func (u *compileUnit) withPrints() *ast.Compiler {
 				}
 			}
 		}
+		// The cost check also runs this, so a second compilation would delay the load of every tenant.
+		if !callsPrint(modules) {
+			u.printCompiler = u.compiler
+			return
+		}
 		u.printCompiler = NewCompiler(TestCapabilities()).WithEnablePrintStatements(true)
 		u.printCompiler.Compile(modules)
 		if u.printCompiler.Failed() {
@@ -67,6 +72,20 @@ func (u *compileUnit) withPrints() *ast.Compiler {
 		}
 	})
 	return u.printCompiler
+}
+
+func callsPrint(modules map[string]*ast.Module) (found bool) {
+	isPrint := func(v ast.Var) bool {
+		found = found || string(v) == ast.Print.Name
+		return found
+	}
+	for _, m := range modules {
+		for _, r := range m.Rules {
+			ast.WalkVars(r, isPrint)
+			ast.WalkVars(headKeys(r), isPrint)
+		}
+	}
+	return found
 }
 
 // recorder collects the reads and the print calls of an evaluation.

@@ -122,3 +122,16 @@ func TestReplayRecordsPrintsAndTheDataThatWasRead(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyRegoWithPrintCallsIsCompiledAgain(t *testing.T) {
+	t.Parallel()
+	for rule, isCompiledAgain := range map[string]bool{
+		`deny contains sprintf("%s", [input.object.kind]) if true`:        false,
+		`deny contains "no" if print(input.object.kind)`:                  true,
+		`deny contains "no" if count([1 | print(input.object.kind)]) > 1`: true,
+	} {
+		s := loadValid(t, nil, tenantPolicy(newTenant(), "p", rule))
+		u := s.units[s.Policies[0].Tenant]
+		testenv.Same(t, rule+" is compiled again", u.withPrints() != u.compiler, isCompiledAgain)
+	}
+}
