@@ -43,6 +43,8 @@ type inputReads struct {
 	// absolute references start at input. relative ones start at a variable or a rule, which may hold any part of the input.
 	absolute, relative map[string]bool
 	data               []string
+	// dataPrefixes has the references to data up to their first variable step.
+	dataPrefixes []ast.Ref
 }
 
 // includes reports whether the references reach the field, or a part of it. Reading an object as a whole does not read its fields.
@@ -142,6 +144,7 @@ func (c *readCollector) add(m *ast.Module, r ast.Ref) {
 	path, rest := dotted(m.Package.Path)+"."+string(headOf(r)), names
 	if r[0].Equal(ast.DefaultRootDocument) {
 		c.data = append(c.data, strings.Join(names, "."))
+		c.dataPrefixes = append(c.dataPrefixes, r[:1+len(constantPrefix(r[1:], len(r)))])
 		path = ""
 		for len(rest) > 0 && c.pending[path] == nil {
 			path = strings.TrimPrefix(path+"."+rest[0], ".")

@@ -180,8 +180,10 @@ func (u *compileUnit) hiddenData(p *regoPackage) (out []snapshot.Diagnostic) {
 		return nil
 	}
 	for _, m := range p.modules {
-		for _, path := range collectReads(all, m.parsed.Rules...).data {
-			if path == "" || overlaps(path, indexPath) || isWithin(path, tenantsRoot+u.tenant) || u.hasRuleAt(path) {
+		for _, prefix := range collectReads(all, m.parsed.Rules...).dataPrefixes {
+			path := dotted(prefix)
+			hasRule := len(u.compiler.GetRules(prefix)) > 0
+			if path == "" || overlaps(path, indexPath) || isWithin(path, tenantsRoot+u.tenant) || hasRule {
 				continue
 			}
 			message := fmt.Sprintf("data.%s is always undefined for tenant %s, also in chancery.lib", path, u.tenant)
@@ -189,12 +191,4 @@ func (u *compileUnit) hiddenData(p *regoPackage) (out []snapshot.Diagnostic) {
 		}
 	}
 	return out
-}
-
-func (u *compileUnit) hasRuleAt(path string) bool {
-	ref := ast.DefaultRootRef
-	for name := range strings.SplitSeq(path, ".") {
-		ref = ref.Append(ast.StringTerm(name))
-	}
-	return len(u.compiler.GetRules(ref)) > 0
 }
