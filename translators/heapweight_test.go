@@ -183,12 +183,14 @@ func shapedSites() map[string]weighedSite {
 	}
 	site("backends with filters").add(weighedRoute{hosts: anyShopHost, rules: 4, matches: 8, backends: 12, policy: origins,
 		backendFilters: "{type: URLRewrite, urlRewrite: {hostname: inner.test}}"})
-	// If the routes of a host have the same guards, only the virtual host has their claims.
+	// If most routes of a host have the same guards, only the virtual host has their claims.
 	claims := weighedRoute{hosts: anyShopHost, rules: 8, matches: 8, policy: requiredClaims(32, strings.Repeat("x", 1000))}
 	open := weighedRoute{hosts: anyShopHost, rules: 9, matches: 8}
 	site("long claim values").add(claims)
 	site("long claim values beside open routes").add(claims)
 	sites["long claim values beside open routes"].add(open)
+	site("long claim values beside one open route").add(claims)
+	sites["long claim values beside one open route"].add(weighedRoute{hosts: anyShopHost, rules: 1, matches: 1})
 	claims.policy += ", localRateLimit: {requests: 9, unit: Second}"
 	site("long claim values with a rate limit").add(claims)
 	for _, lists := range []int{3, 5} {

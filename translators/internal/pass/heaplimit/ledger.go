@@ -195,22 +195,32 @@ func (l *ledger) itemsOf(routes []*ir.Route) (items []item) {
 	return items
 }
 
-// markInheritance counts the inheritable bytes of a tenant's routes on a virtual host once, if all of them have the same features.
-// A majority is enough for the back end, but then deleting a route could raise the estimate.
+// markInheritance marks the routes that leave their inheritable bytes to the virtual host. The back end does that for the features of
+// most routes. With such a threshold, deleting one route could raise the estimate. So the routes with equal features count once, and once
+// more for each other route of the tenant: 100 guarded routes beside a public one count twice, and beside 99 public ones in full.
 func markInheritance(items []item) {
 	if !slices.ContainsFunc(items, func(x item) bool { return x.inheritable > 0 }) {
 		return
 	}
-	first, differs := map[*tenancy.Tenant]*charge{}, map[*tenancy.Tenant]bool{}
-	for _, x := range items {
+	type group struct {
+		tenant   *tenancy.Tenant
+		features uint64
+	}
+	ofTenant, members := map[*tenancy.Tenant]int{}, map[group][]int{}
+	for i, x := range items {
 		if x.bytes == 0 { // It is closed.
 			continue
 		}
-		first[x.tenant] = cmp.Or(first[x.tenant], x.charge)
-		differs[x.tenant] = differs[x.tenant] || x.features != first[x.tenant].features
+		ofTenant[x.tenant]++
+		g := group{x.tenant, x.features}
+		members[g] = append(members[g], i)
 	}
-	for i, x := range items {
-		items[i].inherits = !differs[x.tenant] && x.charge != first[x.tenant]
+	for g, positions := range members {
+		others := ofTenant[g.tenant] - len(positions)
+		counted := min(len(positions), 1+others)
+		for _, i := range positions[counted:] {
+			items[i].inherits = true
+		}
 	}
 }
 
