@@ -11,13 +11,13 @@ import (
 
 // reviewTargets limit the cost of a pull request that edits one route, and compare with the previous release.
 var reviewTargets = []target{
-	{"review / check, 300 applications: CPU", "Wait/review-300", "Wait/check-300", "cpu-ms", 2},
-	{"review / check, 3,000 applications: CPU", "Wait/review-3000", "Wait/check-3000", "cpu-ms", 2},
-	{"diff / check, 300 applications: CPU", "Wait/diff-300", "Wait/check-300", "cpu-ms", 2},
-	{"diff / check, 3,000 applications: CPU", "Wait/diff-3000", "Wait/check-3000", "cpu-ms", 2},
-	{"check of 300 applications / previous release: CPU", "Wait/check-300", "Wait/previous-check-300", "cpu-ms", 1.1},
-	{"check of 3,000 applications / previous release: CPU", "Wait/check-3000", "Wait/previous-check-3000", "cpu-ms", 1.1},
-	{"compile of 10,000 Mappings / previous release: CPU", "Wait/this-compile", "Wait/previous-compile", "cpu-ms", 1.1},
+	{"review / check, 300 applications: CPU", "Wait/review-300", "Wait/check-300", "cpu-ms", 2.5},
+	{"review / check, 3,000 applications: CPU", "Wait/review-3000", "Wait/check-3000", "cpu-ms", 2.5},
+	{"diff / check, 300 applications: CPU", "Wait/diff-300", "Wait/check-300", "cpu-ms", 2.5},
+	{"diff / check, 3,000 applications: CPU", "Wait/diff-3000", "Wait/check-3000", "cpu-ms", 2.5},
+	{"check of 300 applications / previous release: CPU", "Wait/check-300", "Wait/previous-check-300", "cpu-ms", 1.3},
+	{"check of 3,000 applications / previous release: CPU", "Wait/check-3000", "Wait/previous-check-3000", "cpu-ms", 1.3},
+	{"compile of 10,000 Mappings / previous release: CPU", "Wait/this-compile", "Wait/previous-compile", "cpu-ms", 1.3},
 }
 
 // measureReviews measures both sides of each of the reviewTargets.

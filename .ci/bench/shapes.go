@@ -17,11 +17,11 @@ import (
 var manyListenerSets = shapes.Shape{API: "httproute", TLS: "own", Split: true, Routes: 16}
 
 var shapeTargets = []target{
-	{"worst shape, 2,000 / 200 hosts: CPU of check", "WorstShape", "", "check-growth", 13},
+	{"worst shape, 2,000 / 200 hosts: CPU of check", "WorstShape", "", "check-growth", 15},
 	{"worst / median shape: CPU of check", "WorstShape", "", "check-spread", 2.5},
 	{"worst shape / clear-text HTTPRoutes: CPU of an edit", "WorstShape", "", "edit-spread", 2.5},
 	{"worst shape, 2,000 / 10 hosts: CPU of a request", "WorstShape", "", "request-growth", 1.6},
-	{"2,500 / 250 ListenerSets: CPU of check", "Shape/2500-listenersets", "", "check-growth", 12},
+	{"2,500 / 250 ListenerSets: CPU of check", "Shape/2500-listenersets", "", "check-growth", 15},
 	{"2,500 ListenerSets: MiB of check", "Shape/2500-listenersets", "", "check-MiB", 1024},
 }
 

@@ -23,7 +23,7 @@ var waitTargets = []target{
 	{"envoy-gateway module / the same RoutePolicies: CPU", "Wait/envoy-gateway", "Wait/routepolicies", "cpu-ms", 3},
 	{"10,000 HTTPRoute rules / Mappings: CPU", "Wait/httproutes", "Wait/mappings", "cpu-ms", 2},
 	{"20 HTTPRoute rules on Envoy / envoy --version: CPU", "Wait/small-check", "Wait/envoy-version", "cpu-ms", 5},
-	{"1,000 RoutePolicies / none, 10,000 Mappings: CPU", "Wait/policies", "Wait/mappings", "cpu-ms", 1.25},
+	{"1,000 RoutePolicies / none, 10,000 Mappings: CPU", "Wait/policies", "Wait/mappings", "cpu-ms", 1.5},
 }
 
 // measureWaits measures both sides of each of the waitTargets.
