@@ -31,6 +31,26 @@ func TestReadme(t *testing.T) {
 	}
 	shell.Follow(guidetest.Find(t, guidetest.ReadAll(t, "../.."), guidetest.IncidentGuide))
 	shell.Follow(guidetest.Find(t, guidetest.Read(t, "../.."), "README"))
+	expectOpeningReview(t, d.tourDir, shell.Replacer)
+}
+
+// expectOpeningReview repeats the failed review of the tour, whose output the README's first block quotes.
+func expectOpeningReview(t *testing.T, repository string, ports *strings.Replacer) {
+	readme, err := os.ReadFile("../../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, rest, _ := strings.Cut(string(readme), "```text\n")
+	quoted, _, found := strings.Cut(rest, "```")
+	if !found {
+		t.Fatal("the README quotes no review")
+	}
+	t.Chdir(repository)
+	runShell(t, "git clean -qfd && git checkout -q . && rm manifests/local-only.yaml")
+	_, out, _ := call(t, "", "review", "--base", "HEAD")
+	if !strings.HasPrefix(strings.ReplaceAll(out, "\n\n", "\n"), ports.Replace(quoted)) {
+		t.Errorf("the README quotes:\n%s\nbut the review prints:\n%s", quoted, out)
+	}
 }
 
 // runningDemo is the demo on free ports.
