@@ -1,6 +1,6 @@
 # Forbid an annotation
 #
-# `input.origin.annotations` has the annotations of the route's object, such as an HTTPRoute or Ingress. To forbid all keys with a prefix, compare with `startswith`.
+# `input.origin.annotations` has the annotations of the route's object, such as an HTTPRoute or Ingress. To forbid all keys with a prefix, compare with `startswith`. To check the routes of another controller's class, also pass `--adopt-ingress-classes` or `--adopt-gateway-classes`.
 
 package chancery.route.annotation
 
