@@ -87,7 +87,13 @@ func WithNames(all []snapshot.Diagnostic) []snapshot.Diagnostic {
 
 // Unreadable returns the errors of the documents that cannot be decoded, with the names of their objects.
 func Unreadable(all []snapshot.Diagnostic) []snapshot.Diagnostic {
-	return slices.DeleteFunc(WithNames(all), func(d snapshot.Diagnostic) bool { return !IsUnreadable(&d) })
+	var unreadable []snapshot.Diagnostic
+	for _, d := range all {
+		if IsUnreadable(&d) {
+			unreadable = append(unreadable, d)
+		}
+	}
+	return WithNames(unreadable)
 }
 
 // HaveSameDocument reports whether Read returns the same for two errors.
