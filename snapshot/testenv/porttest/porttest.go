@@ -13,7 +13,8 @@ import (
 	"testing"
 )
 
-const lowest = 10_000
+// lowest is above 10080, the highest port to which browsers refuse to connect.
+const lowest = 10_081
 
 // Free returns numbers of ports that nobody uses, all different, and keeps them for the test until it ends.
 func Free(t testing.TB, n int) []int {
