@@ -30,7 +30,7 @@ func TestDiagnosticsPageInBrowser(t *testing.T) {
 	}
 	const viewport = `{"width": %d, "height": 900, "deviceScaleFactor": 1, "mobile": false}`
 	b.Call("Emulation.setDeviceMetricsOverride", viewport, 1280)
-	b.Call("Page.navigate", `{"url": "http://127.0.0.1:%d/ambassador/v0/diag/"}`, s.health)
+	b.Open("http://127.0.0.1:%d/ambassador/v0/diag/", s.health)
 	b.WaitFor("/diag/")
 	expect("tenants", true, "books books books.localhost 2 1 error", "music music music.localhost 3 1 error")
 	expect("policies", true, "timeouts", "error HTTPRoute/books/export the timeout must be")

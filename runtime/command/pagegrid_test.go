@@ -59,7 +59,7 @@ func TestPageOfAHundredTeams(t *testing.T) {
 	visits := 0
 	visit := func(query string) {
 		visits++
-		b.Call("Page.navigate", `{"url": "http://127.0.0.1:%d/ambassador/v0/diag/?%s&visit=%d."}`, s.health, query, visits)
+		b.Open("http://127.0.0.1:%d/ambassador/v0/diag/?%s&visit=%d.", s.health, query, visits)
 		b.WaitFor(fmt.Sprintf("visit=%d.", visits))
 	}
 	expect := func(selector string, parts ...string) {

@@ -37,7 +37,7 @@ func TestPageOpensWithRoutesByTenant(t *testing.T) {
 		}
 	}
 	b.Call("Emulation.setDeviceMetricsOverride", `{"width": 1280, "height": 900, "deviceScaleFactor": 1, "mobile": false}`)
-	b.Call("Page.navigate", `{"url": "http://127.0.0.1:%d/ambassador/v0/diag/"}`, s.health)
+	b.Open("http://127.0.0.1:%d/ambassador/v0/diag/", s.health)
 	b.WaitFor("/diag/")
 	b.Screenshot("summary")
 	expect(".cards > .bad:first-child strong", "3 of 7 served")
@@ -79,7 +79,7 @@ func TestPageWith300RoutesStaysShort(t *testing.T) {
 	s := start(t, map[string]string{"all.yaml": strings.Join(documents, "\n---\n")})
 	for _, width := range []int{1280, 500} {
 		b.Call("Emulation.setDeviceMetricsOverride", `{"width": %d, "height": 900, "deviceScaleFactor": 1, "mobile": false}`, width)
-		b.Call("Page.navigate", `{"url": "http://127.0.0.1:%d/?width=%d"}`, s.health, width)
+		b.Open("http://127.0.0.1:%d/?width=%d", s.health, width)
 		b.WaitFor(fmt.Sprint("/diag/?width=", width))
 		b.Screenshot(fmt.Sprint("300-routes-", width))
 		for _, c := range []struct{ selector, condition, want string }{
@@ -100,7 +100,7 @@ func TestPageWith300RoutesStaysShort(t *testing.T) {
 		"routes":   `document.querySelectorAll(".host[open] tbody tr").length == 100`,
 		"findings": `[...document.querySelectorAll(".stack tr")].filter(e => e.innerText.includes("colour")).length == 1`,
 	} {
-		b.Call("Page.navigate", `{"url": "http://127.0.0.1:%d/?view=%s"}`, s.health, view)
+		b.Open("http://127.0.0.1:%d/?view=%s", s.health, view)
 		b.WaitFor("/diag/?view=" + view)
 		if b.Eval(script) != "true" {
 			t.Errorf("%s is false in the view %s", script, view)
@@ -121,7 +121,7 @@ func TestPageOnAPhoneShowsAllRoutesOfAHostAndCountsMatches(t *testing.T) {
 	}
 	s := start(t, map[string]string{"all.yaml": strings.Join(documents, "\n---\n")})
 	b.Call("Emulation.setDeviceMetricsOverride", `{"width": 390, "height": 800, "deviceScaleFactor": 1, "mobile": false}`)
-	b.Call("Page.navigate", `{"url": "http://127.0.0.1:%d/ambassador/v0/diag/"}`, s.health)
+	b.Open("http://127.0.0.1:%d/ambassador/v0/diag/", s.health)
 	b.WaitFor("/diag/")
 	b.Screenshot("phone")
 	if got := b.Eval(`[...document.querySelector(".host tbody").rows].filter(e => e.checkVisibility()).length`); got != "3" {
@@ -129,7 +129,7 @@ func TestPageOnAPhoneShowsAllRoutesOfAHostAndCountsMatches(t *testing.T) {
 	}
 	// A link to a search opens the top of the page, and the form opens its own section.
 	for _, query := range []string{"q=team-0.test/r1/", "q=http://team-0.test/r1/#search"} {
-		b.Call("Page.navigate", `{"url": "http://127.0.0.1:%d/ambassador/v0/diag/?%s"}`, s.health, query)
+		b.Open("http://127.0.0.1:%d/ambassador/v0/diag/?%s", s.health, query)
 		b.WaitFor(query)
 		const onScreen = `[...document.querySelectorAll(".scope")].filter(e => e.getBoundingClientRect().top >= 0 &&
 			e.getBoundingClientRect().bottom < innerHeight).map(e => e.innerText).join()`

@@ -32,7 +32,7 @@ func (p *pageVisitor) resize(width int) {
 
 func (p *pageVisitor) visit(query string) {
 	p.visits++
-	p.Call("Page.navigate", `{"url": "http://127.0.0.1:%d/ambassador/v0/diag/?%s&visit=%d."}`, p.port, query, p.visits)
+	p.Open("http://127.0.0.1:%d/ambassador/v0/diag/?%s&visit=%d.", p.port, query, p.visits)
 	p.WaitFor(fmt.Sprintf("visit=%d.", p.visits))
 }
 

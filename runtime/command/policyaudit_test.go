@@ -67,7 +67,7 @@ func TestAuditReportInBrowser(t *testing.T) {
 	file := writeFile(t, "audit.html", expectCommand(t, "", "policy audit rules --from in --format html", 1))
 	for _, width := range []int{1280, 420} {
 		b.Call("Emulation.setDeviceMetricsOverride", `{"width": %d, "height": 900, "deviceScaleFactor": 1, "mobile": false}`, width)
-		b.Call("Page.navigate", `{"url": "file://%s?width=%d"}`, file, width)
+		b.Open("file://%s?width=%d", file, width)
 		b.WaitFor(fmt.Sprint("width=", width))
 		for script, want := range map[string]string{
 			`total.innerText.replace(/\s+/g, " ")`:                                                                                              "3 fail 4 skipped 2 waived 5 pass",

@@ -163,7 +163,7 @@ func TestPageLeadsFromAPolicyToItsObjects(t *testing.T) {
 		}
 	}
 	b.Call("Emulation.setDeviceMetricsOverride", `{"width": 1280, "height": 900, "deviceScaleFactor": 1, "mobile": false}`)
-	b.Call("Page.navigate", `{"url": "http://127.0.0.1:%d/"}`, s.health)
+	b.Open("http://127.0.0.1:%d/", s.health)
 	b.WaitFor("/diag/")
 	b.Screenshot("policies")
 	expect("coverage.parentNode.innerText", "not evaluated", "matches nothing", `did you mean "shop"?`, "120 passing 1 failing 1 waived")
@@ -174,7 +174,7 @@ func TestPageLeadsFromAPolicyToItsObjects(t *testing.T) {
 		b.WaitFor("result=" + result)
 		expect("matched.parentNode.innerText", want)
 	}
-	b.Call("Page.navigate", `{"url": "http://127.0.0.1:%d/?object=Mapping/shop/m1"}`, s.health)
+	b.Open("http://127.0.0.1:%d/?object=Mapping/shop/m1", s.health)
 	b.WaitFor("object=")
 	expect("object.parentNode.innerText", "policy slow")
 }

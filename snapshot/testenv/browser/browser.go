@@ -3,6 +3,7 @@ package browser
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -28,6 +29,7 @@ type Tab struct {
 // Reply has the fields of DevTools results that tests use.
 type Reply struct {
 	TargetID, SessionID string
+	FrameID, ErrorText  string
 	Data                []byte
 	Result              struct{ Value any }
 }
@@ -96,6 +98,22 @@ func (b *Tab) Call(method, params string, args ...any) Reply {
 			return message.Result
 		}
 	}
+}
+
+// Open starts to load a URL, which is given as a format. Chromium does not repeat a navigation that it has given up, as after a
+// change of the network, so Open does. The log has the reason.
+func (b *Tab) Open(format string, args ...any) {
+	b.t.Helper()
+	url := fmt.Sprintf(format, args...)
+	logged := ""
+	testenv.Eventually(b.t, "the navigation to "+url, func() bool {
+		reply := b.Call("Page.navigate", `{"url": %q}`, url)
+		if reply.ErrorText != logged {
+			logged = reply.ErrorText
+			b.t.Logf("navigation to %s: %s", url, cmp.Or(logged, "no error"))
+		}
+		return reply.FrameID != "" && reply.ErrorText == ""
+	})
 }
 
 // Eval returns the value of a script. It waits for a promise.

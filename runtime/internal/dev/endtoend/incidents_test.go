@@ -54,7 +54,7 @@ func TestIncidents(t *testing.T) {
 	visits := 0
 	onPage := func(selector string) string {
 		visits++
-		tab.Call("Page.navigate", `{"url": "http://127.0.0.1:%d/ambassador/v0/diag/?url=mapping.test:%d/cart&headers=host:mapping.test&visit=%d"}`, g.health, s.ports[0], visits)
+		tab.Open("http://127.0.0.1:%d/ambassador/v0/diag/?url=mapping.test:%d/cart&headers=host:mapping.test&visit=%d", g.health, s.ports[0], visits)
 		tab.WaitFor(fmt.Sprint("visit=", visits))
 		return tab.Eval(fmt.Sprintf(`[...document.querySelectorAll(%q)].map(e => e.innerText).join("\n")`, selector))
 	}
