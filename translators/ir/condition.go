@@ -61,6 +61,35 @@ func HasCondition(conditions []ValueMatch, c ValueMatch) bool {
 	return slices.ContainsFunc(conditions, c.Equal)
 }
 
+// conditionSet answers HasCondition many times. A route for a wildcard excludes each host that has its own routes, so the
+// comparison of two such routes must not take all pairs of their conditions.
+type conditionSet struct {
+	list []ValueMatch
+	// index is nil if searching the list is cheaper.
+	index map[ValueMatch]bool
+}
+
+// maxUnindexed is the number of conditions, or of lookups, up to which a conditionSet builds no index.
+const maxUnindexed = 16
+
+func newConditionSet(conditions []ValueMatch, lookups int) conditionSet {
+	set := conditionSet{list: conditions}
+	if min(len(conditions), lookups) > maxUnindexed {
+		set.index = make(map[ValueMatch]bool, len(conditions))
+		for _, c := range conditions {
+			set.index[c.WithoutCause()] = true
+		}
+	}
+	return set
+}
+
+func (s conditionSet) has(c ValueMatch) bool {
+	if s.index == nil {
+		return HasCondition(s.list, c)
+	}
+	return s.index[c.WithoutCause()]
+}
+
 // RestoreCauses gives the conditions of routes that a Wasm module has returned the causes that they have in the original routes.
 // JSON omits those. A condition that the module has added or changed counts as written.
 func RestoreCauses(returned, originals []*Route) {

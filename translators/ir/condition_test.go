@@ -2,6 +2,7 @@ package ir_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"slices"
 	"testing"
 
@@ -50,6 +51,35 @@ func TestCauseDoesNotDecideWhetherARouteCoversAnother(t *testing.T) {
 		search := ir.NewShadowSearch(&ir.VirtualHost{Routes: routes}, true, func(*ir.Route) bool { return true })
 		if by, _ := search.Find(1); by != routes[0] {
 			t.Errorf("%+v does not shadow its twin", routes[0].Match)
+		}
+	}
+}
+
+func TestRouteWithManyConditionsCoversOnlyOneThatHasThemAll(t *testing.T) {
+	for _, count := range []int{3, 100} {
+		var written, generated []ir.ValueMatch
+		for i := range count {
+			c := ir.ValueMatch{Name: ir.HostHeader, Kind: ir.ValueExact, Value: fmt.Sprintf("h%d.test", i), Invert: true}
+			written = append(written, c)
+			c.Cause = ir.CauseHost
+			generated = append(generated, c)
+		}
+		slices.Reverse(generated)
+		search := ir.NewShadowSearch(&ir.VirtualHost{}, true, nil)
+		for name, c := range map[string]struct {
+			wide, narrow []ir.ValueMatch
+			want         bool
+		}{
+			"the generated twin": {written, generated, true},
+			"the written twin":   {generated, written, true},
+			"one more":           {written[1:], generated, true},
+			"one less":           {written, generated[1:], false},
+		} {
+			wide, narrow := routeWith(c.wide...), routeWith(c.narrow...)
+			covers, shadows := wide.Match.Covers(&narrow.Match), search.Covers(wide, narrow)
+			if covers != c.want || shadows != c.want {
+				t.Errorf("%d conditions, %s: covers is %t and shadows %t, want %t", count, name, covers, shadows, c.want)
+			}
 		}
 	}
 }

@@ -107,7 +107,8 @@ func lowerASCII(s string) string {
 }
 
 func containsAll(list, wanted []ValueMatch) bool {
-	return !slices.ContainsFunc(wanted, func(v ValueMatch) bool { return !HasCondition(list, v) })
+	set := newConditionSet(list, len(wanted))
+	return !slices.ContainsFunc(wanted, func(v ValueMatch) bool { return !set.has(v) })
 }
 
 // Method returns the only method that m matches, or "".

@@ -208,14 +208,16 @@ func (s *ShadowSearch) covers(wide, narrow *Route, ports PortSet) bool {
 	if !w.coversShare(n) || !s.coversPath(w, n) {
 		return false
 	}
+	query := newConditionSet(n.Query, len(w.Query))
 	for _, c := range w.Query {
-		if !s.implies(n.Query, c) {
+		if !s.implies(query, c) {
 			return false
 		}
 	}
+	headers := newConditionSet(n.Headers, len(w.Headers))
 	for _, c := range w.Headers {
 		switch {
-		case s.implies(n.Headers, c):
+		case s.implies(headers, c):
 		case c.Name == HostHeader && c.Invert && s.neverMatches(c.Host(), n, ports):
 		case c.Name == HostHeader && !c.Invert && s.alwaysMatches(c.Host(), n, ports):
 		case c.Invert && s.Assume != nil && s.Assume(c, wide, narrow):
@@ -237,14 +239,14 @@ func (s *ShadowSearch) coversPath(wide, narrow *Match) bool {
 }
 
 // implies reports whether c holds for every request that meets the conditions, as the method "GET|POST" does for "GET".
-func (s *ShadowSearch) implies(conditions []ValueMatch, c ValueMatch) bool {
-	if HasCondition(conditions, c) {
+func (s *ShadowSearch) implies(conditions conditionSet, c ValueMatch) bool {
+	if conditions.has(c) {
 		return true
 	}
 	if !acceptsSeveralValues(c) {
 		return false
 	}
-	for _, given := range conditions {
+	for _, given := range conditions.list {
 		if given.Name == c.Name && requiresOneValue(given) {
 			return c.Kind == ValuePresent || s.regex(c.Value).matches(given.Value)
 		}
