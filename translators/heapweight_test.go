@@ -293,7 +293,7 @@ func TestOnlyATenantsRoutesRaiseTheEstimateOfRandomSites(t *testing.T) {
 	neighbors := heapRoute("blog/home", "'*.blog.test'", pathRules(4, "/")) + each(4, "", heapRoute("platform/h#", "h#.shop.test, other#.shop.test", pathRules(2, "/own"))) +
 		resource("Service", "legacy/web", "ports: [{port: 80}]") + heapRoute("legacy/all", "", pathRules(4, "/legacy")) +
 		heapPolicy("platform/p", "kind: Gateway, name: g", "circuitBreaker: {maxConnections: 9}")
-	for seed := range uint64(testenv.Effort(1, 4, 200)) {
+	for seed := range uint64(testenv.Effort(3, 4, 200)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			site := randomWeighedSite(seed)

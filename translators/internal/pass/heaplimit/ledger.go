@@ -206,21 +206,27 @@ func markInheritance(items []item) {
 		tenant   *tenancy.Tenant
 		features uint64
 	}
-	ofTenant, members := map[*tenancy.Tenant]int{}, map[group][]int{}
-	for i, x := range items {
-		if x.bytes == 0 { // It is closed.
+	// Without its Services, a rule has a route for each backend. Those are one variant, and must count as one route here too.
+	type route struct {
+		object ir.Origin
+		variant
+	}
+	ofTenant, ofGroup, ranks := map[*tenancy.Tenant]int{}, map[group]int{}, map[route]int{}
+	for _, x := range items {
+		key := route{x.object, x.variant()}
+		_, isRanked := ranks[key]
+		isClosed := x.bytes == 0
+		if isRanked || isClosed {
 			continue
 		}
-		ofTenant[x.tenant]++
 		g := group{x.tenant, x.features}
-		members[g] = append(members[g], i)
+		ranks[key] = ofGroup[g]
+		ofGroup[g]++
+		ofTenant[x.tenant]++
 	}
-	for g, positions := range members {
-		others := ofTenant[g.tenant] - len(positions)
-		counted := min(len(positions), 1+others)
-		for _, i := range positions[counted:] {
-			items[i].inherits = true
-		}
+	for i, x := range items {
+		others := ofTenant[x.tenant] - ofGroup[group{x.tenant, x.features}]
+		items[i].inherits = ranks[route{x.object, x.variant()}] > others
 	}
 }
 
