@@ -211,7 +211,9 @@ func markInheritance(items []item) {
 		object ir.Origin
 		variant
 	}
-	ofTenant, ofGroup, ranks := map[*tenancy.Tenant]int{}, map[group]int{}, map[route]int{}
+	ofTenant := map[*tenancy.Tenant]int{}
+	ofGroup := map[group]int{}
+	ranks := map[route]int{}
 	for _, x := range items {
 		key := route{x.object, x.variant()}
 		_, isRanked := ranks[key]
